@@ -2312,6 +2312,456 @@ paths:
           description: Error.
       security:
         - password: []
+  /api/v2.0/p2p/roll-out-supernodes:
+    get:
+      description: Requires a login.
+      operationId: sampanListRollOutSupernodes
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                items:
+                  properties:
+                    error:
+                      type: string
+                    state:
+                      enum:
+                        - up
+                        - down
+                        - refused
+                        - unsupported
+                      type: string
+                    url:
+                      type: string
+                  required:
+                    - state
+                  type: object
+                type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/p2p/roll-outs:
+    get:
+      description: Requires a login.
+      operationId: sampanListRollOuts
+      parameters:
+        - in: query
+          name: page
+          required: false
+          schema:
+            default: 1
+            type: integer
+        - in: query
+          name: page_size
+          required: false
+          schema:
+            default: 10
+            maximum: 100
+            type: integer
+        - in: query
+          name: repository
+          required: false
+          schema:
+            maxLength: 512
+            type: string
+        - in: query
+          name: digest
+          required: false
+          schema:
+            maxLength: 512
+            type: string
+        - in: query
+          name: search
+          required: false
+          schema:
+            maxLength: 512
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                items:
+                  properties:
+                    bytes:
+                      properties:
+                        direct:
+                          type: integer
+                        from_origin:
+                          type: integer
+                        from_peers:
+                          type: integer
+                        from_supernode:
+                          type: integer
+                      required:
+                        - from_peers
+                        - from_supernode
+                        - from_origin
+                        - direct
+                      type: object
+                    connected_nodes:
+                      type: integer
+                    counts:
+                      properties:
+                        done:
+                          type: integer
+                        failed:
+                          type: integer
+                        not_pulled:
+                          type: integer
+                        not_reporting:
+                          type: integer
+                        pulling:
+                          type: integer
+                      required:
+                        - done
+                        - pulling
+                        - failed
+                        - not_pulled
+                        - not_reporting
+                      type: object
+                    digest:
+                      type: string
+                    id:
+                      type: string
+                    manifests:
+                      items:
+                        type: string
+                      type: array
+                    registry:
+                      type: string
+                    repository:
+                      type: string
+                    size:
+                      type: integer
+                    start_time:
+                      format: date-time
+                      type: string
+                    tag:
+                      type: string
+                    update_time:
+                      format: date-time
+                      type: string
+                  required:
+                    - id
+                    - registry
+                    - repository
+                    - digest
+                    - manifests
+                    - size
+                    - start_time
+                    - update_time
+                    - counts
+                    - connected_nodes
+                    - bytes
+                  type: object
+                type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/p2p/roll-outs/{id}:
+    get:
+      description: Requires a login.
+      operationId: sampanGetRollOut
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            maxLength: 512
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  bytes:
+                    properties:
+                      direct:
+                        type: integer
+                      from_origin:
+                        type: integer
+                      from_peers:
+                        type: integer
+                      from_supernode:
+                        type: integer
+                    required:
+                      - from_peers
+                      - from_supernode
+                      - from_origin
+                      - direct
+                    type: object
+                  connected_nodes:
+                    type: integer
+                  counts:
+                    properties:
+                      done:
+                        type: integer
+                      failed:
+                        type: integer
+                      not_pulled:
+                        type: integer
+                      not_reporting:
+                        type: integer
+                      pulling:
+                        type: integer
+                    required:
+                      - done
+                      - pulling
+                      - failed
+                      - not_pulled
+                      - not_reporting
+                    type: object
+                  digest:
+                    type: string
+                  id:
+                    type: string
+                  manifests:
+                    items:
+                      type: string
+                    type: array
+                  median_seconds:
+                    type: number
+                  progress:
+                    properties:
+                      done:
+                        items:
+                          type: integer
+                        type: array
+                      failed:
+                        items:
+                          type: integer
+                        type: array
+                      pulling:
+                        items:
+                          type: integer
+                        type: array
+                      start_time:
+                        format: date-time
+                        type: string
+                      step_seconds:
+                        type: number
+                    required:
+                      - start_time
+                      - step_seconds
+                      - done
+                      - pulling
+                      - failed
+                    type: object
+                  registry:
+                    type: string
+                  repository:
+                    type: string
+                  size:
+                    type: integer
+                  slowest:
+                    items:
+                      properties:
+                        bytes_per_second:
+                          type: integer
+                        connected:
+                          type: boolean
+                        duration_seconds:
+                          type: number
+                        id:
+                          type: string
+                        name:
+                          type: string
+                        percent:
+                          type: integer
+                        reason:
+                          enum:
+                            - slow-link
+                            - slow-client
+                            - reading-origin
+                            - waiting-for-origin
+                            - cache-full
+                            - stalled
+                            - disconnected
+                            - client-stopped
+                            - refused
+                            - corrupt
+                            - unavailable
+                            - had-layers
+                            - lazy
+                            - preheated
+                          type: string
+                        start_time:
+                          format: date-time
+                          type: string
+                        state:
+                          enum:
+                            - done
+                            - pulling
+                            - failed
+                            - not-pulled
+                            - not-reporting
+                          type: string
+                      required:
+                        - id
+                        - name
+                        - connected
+                        - state
+                      type: object
+                    type: array
+                  start_time:
+                    format: date-time
+                    type: string
+                  tag:
+                    type: string
+                  update_time:
+                    format: date-time
+                    type: string
+                  visible_nodes:
+                    enum:
+                      - all
+                      - pulled
+                      - none
+                    type: string
+                required:
+                  - id
+                  - registry
+                  - repository
+                  - digest
+                  - manifests
+                  - size
+                  - start_time
+                  - update_time
+                  - counts
+                  - connected_nodes
+                  - bytes
+                  - progress
+                  - slowest
+                  - median_seconds
+                  - visible_nodes
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/p2p/roll-outs/{id}/nodes:
+    get:
+      description: Requires a login.
+      operationId: sampanListRollOutNodes
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            maxLength: 512
+            type: string
+        - in: query
+          name: page
+          required: false
+          schema:
+            default: 1
+            type: integer
+        - in: query
+          name: page_size
+          required: false
+          schema:
+            default: 10
+            maximum: 100
+            type: integer
+        - in: query
+          name: state
+          required: false
+          schema:
+            enum:
+              - done
+              - pulling
+              - failed
+              - not-pulled
+              - not-reporting
+            type: string
+        - in: query
+          name: name
+          required: false
+          schema:
+            maxLength: 512
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                items:
+                  properties:
+                    bytes_per_second:
+                      type: integer
+                    connected:
+                      type: boolean
+                    duration_seconds:
+                      type: number
+                    id:
+                      type: string
+                    name:
+                      type: string
+                    percent:
+                      type: integer
+                    reason:
+                      enum:
+                        - slow-link
+                        - slow-client
+                        - reading-origin
+                        - waiting-for-origin
+                        - cache-full
+                        - stalled
+                        - disconnected
+                        - client-stopped
+                        - refused
+                        - corrupt
+                        - unavailable
+                        - had-layers
+                        - lazy
+                        - preheated
+                      type: string
+                    start_time:
+                      format: date-time
+                      type: string
+                    state:
+                      enum:
+                        - done
+                        - pulling
+                        - failed
+                        - not-pulled
+                        - not-reporting
+                      type: string
+                  required:
+                    - id
+                    - name
+                    - connected
+                    - state
+                  type: object
+                type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
   /api/v2.0/permissions:
     get:
       description: Requires a login.
@@ -6058,6 +6508,17 @@ paths:
                       type: integer
                     pull_count:
                       type: integer
+                    size:
+                      type: integer
+                    size_state:
+                      enum:
+                        - current
+                        - outdated
+                        - unmeasured
+                      type: string
+                    size_time:
+                      format: date-time
+                      type: string
                     update_time:
                       format: date-time
                       type: string
@@ -6191,6 +6652,17 @@ paths:
                     type: integer
                   pull_count:
                     type: integer
+                  size:
+                    type: integer
+                  size_state:
+                    enum:
+                      - current
+                      - outdated
+                      - unmeasured
+                    type: string
+                  size_time:
+                    format: date-time
+                    type: string
                   update_time:
                     format: date-time
                     type: string
@@ -14177,6 +14649,17 @@ paths:
                       type: integer
                     pull_count:
                       type: integer
+                    size:
+                      type: integer
+                    size_state:
+                      enum:
+                        - current
+                        - outdated
+                        - unmeasured
+                      type: string
+                    size_time:
+                      format: date-time
+                      type: string
                     update_time:
                       format: date-time
                       type: string
@@ -19081,6 +19564,8 @@ paths:
                       next_time:
                         format: date-time
                         type: string
+                      requested:
+                        type: boolean
                       running:
                         type: boolean
                     required:
@@ -19163,6 +19648,30 @@ paths:
         required: true
       responses:
         2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/system/backups/runs:
+    post:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanRunScheduledBackup
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  destination:
+                    type: string
+                required:
+                  - destination
+                type: object
           description: Success.
         default:
           content:
@@ -20083,6 +20592,99 @@ paths:
           description: Error.
       security:
         - password: []
+  /api/v2.0/system/history/{part}:
+    get:
+      description: Requires system permission `configuration:read`.
+      operationId: sampanGetHistory
+      parameters:
+        - in: path
+          name: part
+          required: true
+          schema:
+            enum:
+              - registry
+              - swarm
+              - store
+            type: string
+        - in: query
+          name: span
+          required: false
+          schema:
+            default: hour
+            enum:
+              - hour
+              - day
+              - month
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  missing:
+                    items:
+                      properties:
+                        error:
+                          type: string
+                        url:
+                          type: string
+                      required:
+                        - url
+                        - error
+                      type: object
+                    type: array
+                  series:
+                    items:
+                      properties:
+                        name:
+                          type: string
+                        unit:
+                          enum:
+                            - per-second
+                            - bytes-per-second
+                            - bytes
+                            - seconds
+                            - count
+                          type: string
+                        values:
+                          items:
+                            type:
+                              - number
+                              - "null"
+                          type: array
+                      required:
+                        - name
+                        - unit
+                        - values
+                      type: object
+                    type: array
+                  span:
+                    enum:
+                      - hour
+                      - day
+                      - month
+                    type: string
+                  start_time:
+                    format: date-time
+                    type: string
+                  step_seconds:
+                    type: integer
+                required:
+                  - span
+                  - start_time
+                  - step_seconds
+                  - series
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
   /api/v2.0/system/import-ledger:
     get:
       description: Requires system permission `configuration:read`.
@@ -20645,6 +21247,351 @@ paths:
           description: Error.
       security:
         - password: []
+  /api/v2.0/system/kv/heat-map:
+    get:
+      description: Requires system permission `configuration:read`.
+      operationId: sampanGetKvHeatMap
+      parameters:
+        - in: query
+          name: figure
+          required: false
+          schema:
+            default: written_bytes
+            enum:
+              - written_bytes
+              - read_bytes
+              - writes
+              - reads
+            type: string
+        - in: query
+          name: span
+          required: false
+          schema:
+            default: hour
+            enum:
+              - hour
+              - day
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  columns:
+                    items:
+                      items:
+                        type: number
+                      type: array
+                    type: array
+                  figure:
+                    enum:
+                      - written_bytes
+                      - read_bytes
+                      - writes
+                      - reads
+                    type: string
+                  hottest:
+                    items:
+                      properties:
+                        average:
+                          type: number
+                        latest:
+                          type: number
+                        peak:
+                          type: number
+                        range:
+                          type: integer
+                      required:
+                        - range
+                        - peak
+                        - average
+                        - latest
+                      type: object
+                    type: array
+                  ranges:
+                    items:
+                      properties:
+                        end_key:
+                          properties:
+                            index_id:
+                              type: string
+                            keyspace:
+                              type: string
+                            keyspace_id:
+                              type: integer
+                            raw:
+                              type: boolean
+                            row_id:
+                              type: string
+                            table_id:
+                              type: string
+                            text:
+                              type: string
+                          required:
+                            - text
+                          type: object
+                        leader_stores:
+                          items:
+                            type: integer
+                          type: array
+                        more_regions:
+                          type: boolean
+                        region_ids:
+                          items:
+                            type: integer
+                          type: array
+                        start_key:
+                          properties:
+                            index_id:
+                              type: string
+                            keyspace:
+                              type: string
+                            keyspace_id:
+                              type: integer
+                            raw:
+                              type: boolean
+                            row_id:
+                              type: string
+                            table_id:
+                              type: string
+                            text:
+                              type: string
+                          required:
+                            - text
+                          type: object
+                      required:
+                        - region_ids
+                      type: object
+                    type: array
+                  span:
+                    enum:
+                      - hour
+                      - day
+                    type: string
+                  start_time:
+                    format: date-time
+                    type: string
+                  step_seconds:
+                    type: integer
+                required:
+                  - figure
+                  - span
+                  - start_time
+                  - step_seconds
+                  - ranges
+                  - columns
+                  - hottest
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/system/kv/moves:
+    get:
+      description: Requires system permission `configuration:read`.
+      operationId: sampanGetKvMoves
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  region_count:
+                    type: integer
+                  regions:
+                    items:
+                      properties:
+                        bytes:
+                          type: integer
+                        from_store:
+                          type: integer
+                        kind:
+                          enum:
+                            - copy
+                            - peers
+                            - leader
+                            - split
+                            - merge
+                          type: string
+                        region_id:
+                          type: integer
+                        to_store:
+                          type: integer
+                      required:
+                        - region_id
+                        - kind
+                        - bytes
+                      type: object
+                    type: array
+                  stores:
+                    items:
+                      properties:
+                        bytes_left:
+                          type: integer
+                        kind:
+                          enum:
+                            - removing
+                            - evicting
+                            - filling
+                          type: string
+                        left:
+                          type: integer
+                        seconds_left:
+                          type: integer
+                        store_id:
+                          type: integer
+                        stores_needed:
+                          type: integer
+                      required:
+                        - store_id
+                        - kind
+                        - left
+                      type: object
+                    type: array
+                required:
+                  - stores
+                  - regions
+                  - region_count
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/system/kv/restore-times:
+    get:
+      description: Requires system permission `configuration:read`.
+      operationId: sampanGetKvRestoreTimes
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  backups:
+                    items:
+                      properties:
+                        full_backups:
+                          items:
+                            format: date-time
+                            type: string
+                          type: array
+                        kind:
+                          enum:
+                            - sampan
+                            - br
+                          type: string
+                        listed_time:
+                          format: date-time
+                          type: string
+                        log:
+                          properties:
+                            checkpoint_time:
+                              format: date-time
+                              type: string
+                            error:
+                              type: string
+                            lag_seconds:
+                              type: integer
+                            state:
+                              enum:
+                                - running
+                                - paused
+                                - failing
+                                - stopped
+                                - broken
+                              type: string
+                          required:
+                            - state
+                            - checkpoint_time
+                            - lag_seconds
+                          type: object
+                        name:
+                          type: string
+                        ranges:
+                          items:
+                            properties:
+                              from:
+                                format: date-time
+                                type: string
+                              to:
+                                format: date-time
+                                type: string
+                            required:
+                              - from
+                              - to
+                            type: object
+                          type: array
+                      required:
+                        - kind
+                        - ranges
+                        - full_backups
+                      type: object
+                    type: array
+                required:
+                  - backups
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/system/kv/sites:
+    get:
+      description: Requires system permission `configuration:read`.
+      operationId: sampanListKvSites
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                items:
+                  properties:
+                    bytes:
+                      type: integer
+                    leaders:
+                      type: integer
+                    name:
+                      type: string
+                    regions:
+                      type: integer
+                    stores:
+                      items:
+                        type: integer
+                      type: array
+                    stores_up:
+                      type: integer
+                  required:
+                    - name
+                    - stores
+                    - stores_up
+                    - regions
+                    - leaders
+                  type: object
+                type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
   /api/v2.0/system/kv/stores:
     get:
       description: Requires system permission `configuration:read`.
@@ -20684,6 +21631,8 @@ paths:
                   properties:
                     address:
                       type: string
+                    bytes:
+                      type: integer
                     disk:
                       properties:
                         available:
@@ -20694,6 +21643,8 @@ paths:
                         - capacity
                         - available
                       type: object
+                    evicted:
+                      type: boolean
                     id:
                       type: integer
                     labels:
@@ -20705,8 +21656,12 @@ paths:
                       type: string
                     leaders:
                       type: integer
+                    reachable:
+                      type: boolean
                     regions:
                       type: integer
+                    site:
+                      type: string
                     state:
                       enum:
                         - up
@@ -20726,6 +21681,96 @@ paths:
                     - leaders
                   type: object
                 type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/system/kv/stores/{store}/eviction:
+    delete:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanUnevictKvStore
+      parameters:
+        - in: path
+          name: store
+          required: true
+          schema:
+            maximum: 9007199254740991
+            minimum: 1
+            type: integer
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    put:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanEvictKvStore
+      parameters:
+        - in: path
+          name: store
+          required: true
+          schema:
+            maximum: 9007199254740991
+            minimum: 1
+            type: integer
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/system/kv/stores/{store}/removal:
+    delete:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanKeepKvStore
+      parameters:
+        - in: path
+          name: store
+          required: true
+          schema:
+            maximum: 9007199254740991
+            minimum: 1
+            type: integer
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    put:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanRemoveKvStore
+      parameters:
+        - in: path
+          name: store
+          required: true
+          schema:
+            maximum: 9007199254740991
+            minimum: 1
+            type: integer
+      responses:
+        2XX:
           description: Success.
         default:
           content:
@@ -20917,6 +21962,8 @@ paths:
                         type: integer
                       id:
                         type: string
+                      origin_bytes:
+                        type: integer
                       other_supernodes:
                         items:
                           type: string
@@ -21021,6 +22068,8 @@ paths:
                               type: integer
                             id:
                               type: string
+                            origin_bytes:
+                              type: integer
                             other_supernodes:
                               items:
                                 type: string
@@ -21080,6 +22129,8 @@ paths:
                         type: integer
                       disconnected_nodes:
                         type: integer
+                      origin_bytes:
+                        type: integer
                       received_bytes:
                         properties:
                           from_peers:
@@ -21100,6 +22151,138 @@ paths:
                       - active_downloads
                       - received_bytes
                     type: object
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/system/p2p/cache-removals:
+    post:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanRemoveFromCaches
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                digest:
+                  maxLength: 255
+                  type: string
+                repository:
+                  maxLength: 255
+                  type: string
+                tag:
+                  maxLength: 128
+                  type: string
+              required:
+                - repository
+              type: object
+        required: true
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  bytes_done:
+                    type: integer
+                  bytes_total:
+                    type: integer
+                  error:
+                    type: string
+                  id:
+                    type: string
+                  nodes:
+                    properties:
+                      failed:
+                        type: integer
+                      running:
+                        type: integer
+                      skipped:
+                        type: integer
+                      succeeded:
+                        type: integer
+                      total:
+                        type: integer
+                    required:
+                      - total
+                      - running
+                      - succeeded
+                      - failed
+                      - skipped
+                    type: object
+                  problems:
+                    items:
+                      properties:
+                        error:
+                          type: string
+                        name:
+                          type: string
+                      required:
+                        - name
+                        - error
+                      type: object
+                    type: array
+                  state:
+                    enum:
+                      - pending
+                      - running
+                      - succeeded
+                      - failed
+                      - cancelled
+                    type: string
+                required:
+                  - id
+                  - state
+                  - nodes
+                  - bytes_done
+                  - bytes_total
+                  - problems
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/system/p2p/control:
+    get:
+      description: Requires system permission `configuration:read`.
+      operationId: sampanGetSwarmControl
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  supernodes:
+                    items:
+                      properties:
+                        access:
+                          enum:
+                            - all
+                            - preheat
+                            - none
+                          type: string
+                        name:
+                          type: string
+                        reason:
+                          type: string
+                      required:
+                        - name
+                        - access
+                      type: object
+                    type: array
+                required:
+                  - supernodes
                 type: object
           description: Success.
         default:
@@ -21200,6 +22383,337 @@ paths:
           description: Error.
       security:
         - password: []
+  /api/v2.0/system/p2p/evictions:
+    get:
+      description: Requires system permission `configuration:read`.
+      operationId: sampanListEvictedNodes
+      parameters:
+        - in: query
+          name: page
+          required: false
+          schema:
+            default: 1
+            type: integer
+        - in: query
+          name: page_size
+          required: false
+          schema:
+            default: 10
+            maximum: 100
+            type: integer
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                items:
+                  properties:
+                    id:
+                      type: string
+                  required:
+                    - id
+                  type: object
+                type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/system/p2p/evictions/{node}:
+    delete:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanReadmitNode
+      parameters:
+        - in: path
+          name: node
+          required: true
+          schema:
+            maxLength: 64
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  supernodes:
+                    items:
+                      properties:
+                        confirmed:
+                          type: boolean
+                        name:
+                          type: string
+                        reason:
+                          type: string
+                      required:
+                        - name
+                        - confirmed
+                      type: object
+                    type: array
+                required:
+                  - supernodes
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    put:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanEvictNode
+      parameters:
+        - in: path
+          name: node
+          required: true
+          schema:
+            maxLength: 64
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  supernodes:
+                    items:
+                      properties:
+                        confirmed:
+                          type: boolean
+                        name:
+                          type: string
+                        reason:
+                          type: string
+                      required:
+                        - name
+                        - confirmed
+                      type: object
+                    type: array
+                required:
+                  - supernodes
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/system/p2p/jobs/{job}:
+    delete:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanCancelSwarmJob
+      parameters:
+        - in: path
+          name: job
+          required: true
+          schema:
+            maxLength: 64
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  bytes_done:
+                    type: integer
+                  bytes_total:
+                    type: integer
+                  error:
+                    type: string
+                  id:
+                    type: string
+                  nodes:
+                    properties:
+                      failed:
+                        type: integer
+                      running:
+                        type: integer
+                      skipped:
+                        type: integer
+                      succeeded:
+                        type: integer
+                      total:
+                        type: integer
+                    required:
+                      - total
+                      - running
+                      - succeeded
+                      - failed
+                      - skipped
+                    type: object
+                  problems:
+                    items:
+                      properties:
+                        error:
+                          type: string
+                        name:
+                          type: string
+                      required:
+                        - name
+                        - error
+                      type: object
+                    type: array
+                  state:
+                    enum:
+                      - pending
+                      - running
+                      - succeeded
+                      - failed
+                      - cancelled
+                    type: string
+                required:
+                  - id
+                  - state
+                  - nodes
+                  - bytes_done
+                  - bytes_total
+                  - problems
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    get:
+      description: Requires system permission `configuration:read`.
+      operationId: sampanGetSwarmJob
+      parameters:
+        - in: path
+          name: job
+          required: true
+          schema:
+            maxLength: 64
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  bytes_done:
+                    type: integer
+                  bytes_total:
+                    type: integer
+                  error:
+                    type: string
+                  id:
+                    type: string
+                  nodes:
+                    properties:
+                      failed:
+                        type: integer
+                      running:
+                        type: integer
+                      skipped:
+                        type: integer
+                      succeeded:
+                        type: integer
+                      total:
+                        type: integer
+                    required:
+                      - total
+                      - running
+                      - succeeded
+                      - failed
+                      - skipped
+                    type: object
+                  problems:
+                    items:
+                      properties:
+                        error:
+                          type: string
+                        name:
+                          type: string
+                      required:
+                        - name
+                        - error
+                      type: object
+                    type: array
+                  state:
+                    enum:
+                      - pending
+                      - running
+                      - succeeded
+                      - failed
+                      - cancelled
+                    type: string
+                required:
+                  - id
+                  - state
+                  - nodes
+                  - bytes_done
+                  - bytes_total
+                  - problems
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/system/p2p/join-tokens:
+    post:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanCreateJoinToken
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                hours:
+                  default: 24
+                  maximum: 168
+                  minimum: 1
+                  type: integer
+              required:
+                - hours
+              type: object
+        required: true
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  address:
+                    type: string
+                  expiry_time:
+                    format: date-time
+                    type: string
+                  token:
+                    type: string
+                required:
+                  - address
+                  - token
+                  - expiry_time
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
   /api/v2.0/system/p2p/nodes:
     get:
       description: Requires system permission `configuration:read`.
@@ -21290,6 +22804,101 @@ paths:
                     - received_bytes
                   type: object
                 type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/system/p2p/preheats:
+    post:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanPreheatImage
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                digest:
+                  maxLength: 255
+                  type: string
+                repository:
+                  maxLength: 255
+                  type: string
+                tag:
+                  maxLength: 128
+                  type: string
+                zone:
+                  maxLength: 256
+                  type: string
+              required:
+                - repository
+              type: object
+        required: true
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  bytes_done:
+                    type: integer
+                  bytes_total:
+                    type: integer
+                  error:
+                    type: string
+                  id:
+                    type: string
+                  nodes:
+                    properties:
+                      failed:
+                        type: integer
+                      running:
+                        type: integer
+                      skipped:
+                        type: integer
+                      succeeded:
+                        type: integer
+                      total:
+                        type: integer
+                    required:
+                      - total
+                      - running
+                      - succeeded
+                      - failed
+                      - skipped
+                    type: object
+                  problems:
+                    items:
+                      properties:
+                        error:
+                          type: string
+                        name:
+                          type: string
+                      required:
+                        - name
+                        - error
+                      type: object
+                    type: array
+                  state:
+                    enum:
+                      - pending
+                      - running
+                      - succeeded
+                      - failed
+                      - cancelled
+                    type: string
+                required:
+                  - id
+                  - state
+                  - nodes
+                  - bytes_done
+                  - bytes_total
+                  - problems
+                type: object
           description: Success.
         default:
           content:

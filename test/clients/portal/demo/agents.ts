@@ -30,7 +30,10 @@ export interface AgentsOptions {
 export async function startAgents(options: AgentsOptions): Promise<AgentNode[]> {
   const { folder, invitation, registry } = options;
   const started: AgentNode[] = [];
-  for (const [index, { name, zone, downloadLimit = "off", configFile = "" }] of options.agents.entries()) {
+  for (const [
+    index,
+    { name, zone, downloadLimit = "off", configFile = "" },
+  ] of options.agents.entries()) {
     const agent = await startAgent({
       folder: join(folder, `agent-${index}`),
       invitation,

@@ -9,9 +9,9 @@ import type {
   ApiP2pNode,
   ApiP2pStatus,
 } from "../../schema/index.ts";
-import type { StoreSource } from "./store-source.ts";
 import type { HistorySources } from "./history-source.ts";
 import type { RollOutSource } from "./roll-out-source.ts";
+import type { StoreSource } from "./store-source.ts";
 
 /** Reads the supernode in this process. The lists are empty if there is none. */
 export interface P2pSource {
