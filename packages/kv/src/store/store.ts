@@ -329,8 +329,6 @@ export async function createStore(
     split: (region, keys) => splitAt(env, service, region, keys),
     halve: createHalver({ ...service, kind, signal: stop.signal }),
     hasFailed: () => admission.hasFailed || backend.hasFailed(),
-    slowScore: backend.slowScore,
-    isCutFromPd: backend.isCutFromPd,
     isOverloaded: () => dispatcher.queue.meter.isOverloaded,
     requestCounts: () =>
       dispatcher.counts.totals(sampler.failures + dispatcher.queue.meter.refusals),
@@ -355,7 +353,14 @@ function createPeerCalls(
   fullDisks: FullDisks,
 ): Pick<
   Store,
-  "answerWait" | "countAwake" | "lost" | "receive" | "receiveBatch" | "receiveTables"
+  | "answerWait"
+  | "countAwake"
+  | "isCutFromPd"
+  | "lost"
+  | "receive"
+  | "receiveBatch"
+  | "receiveTables"
+  | "slowScore"
 > {
   return {
     receive: (envelope) => {
@@ -364,6 +369,8 @@ function createPeerCalls(
     },
     receiveTables: backend.receiveTables,
     receiveBatch: backend.receiveBatch,
+    slowScore: backend.slowScore,
+    isCutFromPd: backend.isCutFromPd,
     countAwake: () => backend.activity.awakeCount,
     lost: (envelope) => backend.lost(envelope),
     answerWait: (request) => backend.waits?.answer(request) ?? null,

@@ -16,7 +16,6 @@ import type { NodeEnv } from "@sampan/env/node";
 import {
   createAccessLog,
   createRegistry,
-  createSwarmKeys,
   type HttpHandler,
   type Registry,
   RequestOutcomes,
@@ -33,37 +32,27 @@ import { formatBucketLocation } from "../config/blob-location.ts";
 import { type Address, type Config, isLoopback, localUrl, schemeOf } from "../config/config.ts";
 import { planMemory } from "../config/memory.ts";
 import { readMemoryLimit } from "../config/memory-limit.ts";
-import { followPreheatToken } from "../config/secret-file.ts";
 import { unusedByRegistry } from "../config/unused.ts";
 import { readBackupFiles } from "../data-directory/backup-files.ts";
 import type { DataDirectoryOptions } from "../data-directory/data-directory.ts";
-import { createRegistryHistory } from "../history/registry-history.ts";
 import type { CertificateReload } from "../http/certificate-reload.ts";
 import { listen } from "../http/listener.ts";
 import { createRegistryServer } from "../http/registry-server.ts";
 import { readRootCertificate } from "../http/root-certificate.ts";
 import { openBlobStore } from "../storage/blob-store.ts";
-import { createKvSource } from "../storage/kv-source.ts";
 import { openMasterKeys } from "../storage/master-keys.ts";
 import { openRecords } from "../storage/open-records.ts";
 import type { Records } from "../storage/records.ts";
 import { listReferenceClocks } from "../storage/reference-clocks.ts";
 import { explainUnfinishedRestore } from "../storage/unfinished-restore.ts";
 import type { ColocatedDeps } from "../supernode/colocated.ts";
-import { ownNamesHere } from "../supernode/own-names.ts";
-import { createP2pSource } from "../supernode/p2p-source.ts";
-import {
-  type ColocatedPreheater,
-  createPreheatSwarm,
-  registryName,
-} from "../supernode/preheat-swarm.ts";
-import { createRollOutSource } from "../supernode/roll-out-source.ts";
 import type { RunningSupernode } from "../supernode/running-supernode.ts";
 import type { Workers } from "../workers/workers.ts";
 import { createBackground, type Life, untilAborted } from "./life.ts";
 import { describeForBundle } from "./registry-bundle.ts";
 import { describeRegistry } from "./registry-debug.ts";
 import { listServerChecks } from "./registry-health.ts";
+import { linkInfrastructure } from "./registry-infrastructure.ts";
 import { createRegistryLife } from "./registry-life.ts";
 import { registryOptions } from "./registry-options.ts";
 import { describePlace } from "./registry-place.ts";
@@ -136,32 +125,14 @@ export async function runRegistry(
     if (!opened.ok) return signal.aborted ? ok(null) : opened;
     closers.add("blobs", async () => opened.value.close());
     const { blobs, watch } = opened.value;
-    const remote = await openRemoteSupernodes(env, role.config);
-    if (!remote.ok) return remote;
-    let ownNames: ReadonlySet<string> = new Set();
     const outcomes = new RequestOutcomes(env.clock);
-    const history = createRegistryHistory(env, {
+    const linked = await linkInfrastructure(env, role, {
       records: local.value,
       outcomes,
-      swarm: () => parts.supernode?.history,
+      running: () => parts,
     });
-    const infrastructure = {
-      history: history.sources,
-      isOwnName: (name: string) => ownNames.has(name),
-      ...(remote.value && { remoteSupernodes: remote.value }),
-      version: role.version,
-      rollOuts: createRollOutSource(() => parts.supernode),
-      p2p: createP2pSource(() => parts.supernode),
-      kv: createKvSource(local.value),
-    };
-    let colocated: ColocatedPreheater | null = null;
-    const swarmKeys = createSwarmKeys(env, infrastructure);
-    const swarm = createPreheatSwarm(role.config, () => colocated);
-    const jobPorts = {
-      remote: remote.value,
-      builtIn: () => parts.supernode?.jobPort ?? null,
-      registryName: () => registryName(role.config, parts.listen ?? role.config.listen),
-    };
+    if (!linked.ok) return linked;
+    const { history, ...links } = linked.value;
     let schedule: ScheduledBackups | null = null;
     const backupHost = {
       readSchedule: async () => schedule?.status(),
@@ -180,7 +151,7 @@ export async function runRegistry(
       certificate: () => parts.certificate ?? null,
       supernode: () => parts.supernode,
     });
-    const deps = { blobs, infrastructure, swarm, backupHost, rootCertificate, healthChecks };
+    const deps = { ...links, blobs, backupHost, rootCertificate, healthChecks };
     const referenceClocks = listReferenceClocks(role.config, local.value, opened.value.state);
     const registry = createRegistry(
       withoutRepeatedWarnings(env),
@@ -188,8 +159,6 @@ export async function runRegistry(
         ...deps,
         store: history.store,
         masterKeys,
-        swarmKeys,
-        jobPorts,
         referenceClocks,
         outcomes,
         describeServer: () => describeForBundle(env, parts),
@@ -246,14 +215,12 @@ export async function runRegistry(
     life.state = "ready";
     // The supernode starts last, so that the registry does not wait for its keys and cache.
     const { listen, adminListen } = ports.value;
-    ownNames = ownNamesHere(role.config, listen);
     const beside = role.withSupernode
       ? await startSupernode(env, { ...role, local: local.value, blobs, listen, registry }, closers)
       : ok(null);
     if (!beside.ok) return beside;
     const supernode = beside.value;
     parts.supernode = supernode;
-    colocated = supernode && { preheater: supernode.preheat, listen };
     if (supernode !== null) background.start("supernode", (until) => supernode.run(until));
     const tlsUrl = certificate?.urlFor(localUrl(listen, "https"));
     reportReady(env, role, {
@@ -284,13 +251,6 @@ function keepReloading(
     void certificate.reload();
     parts.workers?.reload();
   });
-}
-
-/** The value is null if the registry calls no other supernode. */
-async function openRemoteSupernodes(env: NodeEnv, config: Config) {
-  const urls = config.supernodeUrls;
-  const token = urls.length === 0 ? ok(null) : await followPreheatToken(env, config);
-  return token.ok ? ok(token.value && { urls, readToken: token.value }) : token;
 }
 
 function warnOfLocalBlobs(env: NodeEnv, config: Config, { sharedBy }: Records): void {

@@ -1,0 +1,72 @@
+// Gives a registry what it needs to show and to operate the supernodes and the metadata store.
+
+import { ok } from "@sampan/env";
+import type { NodeEnv } from "@sampan/env/node";
+import { createSwarmKeys, type RequestOutcomes } from "@sampan/registry";
+import type { Address, Config } from "../config/config.ts";
+import { followPreheatToken } from "../config/secret-file.ts";
+import { createRegistryHistory } from "../history/registry-history.ts";
+import { createKvSource } from "../storage/kv-source.ts";
+import type { Records } from "../storage/records.ts";
+import { ownNamesHere } from "../supernode/own-names.ts";
+import { createP2pSource } from "../supernode/p2p-source.ts";
+import { createPreheatSwarm, registryName } from "../supernode/preheat-swarm.ts";
+import { createRollOutSource } from "../supernode/roll-out-source.ts";
+import type { RunningSupernode } from "../supernode/running-supernode.ts";
+
+interface InfrastructureDeps {
+  readonly records: Records;
+  readonly outcomes: RequestOutcomes;
+  /** The port and the supernode of this process, which start after the registry. */
+  readonly running: () => {
+    readonly listen?: Address;
+    readonly supernode: RunningSupernode | null;
+  };
+}
+
+export async function linkInfrastructure(
+  env: NodeEnv,
+  { config, version }: { readonly config: Config; readonly version: string },
+  { records, outcomes, running }: InfrastructureDeps,
+) {
+  const urls = config.supernodeUrls;
+  const token = urls.length === 0 ? ok(null) : await followPreheatToken(env, config);
+  if (!token.ok) return token;
+  const remote = token.value && { urls, readToken: token.value };
+
+  const supernode = () => running().supernode;
+  const listen = () => running().listen ?? config.listen;
+  const history = createRegistryHistory(env, {
+    records,
+    outcomes,
+    swarm: () => supernode()?.history,
+  });
+  let ownNames: ReadonlySet<string> | undefined;
+  const infrastructure = {
+    version,
+    history: history.sources,
+    isOwnName(name: string): boolean {
+      ownNames ??= ownNamesHere(config, listen());
+      return ownNames.has(name);
+    },
+    ...(remote && { remoteSupernodes: remote }),
+    rollOuts: createRollOutSource(supernode),
+    p2p: createP2pSource(supernode),
+    kv: createKvSource(records),
+    ...(records.clusterSources && { store: records.clusterSources.store }),
+  };
+  return ok({
+    history,
+    infrastructure,
+    swarmKeys: createSwarmKeys(env, infrastructure),
+    swarm: createPreheatSwarm(config, () => {
+      const builtIn = supernode();
+      return builtIn && { preheater: builtIn.preheat, listen: listen() };
+    }),
+    jobPorts: {
+      remote,
+      builtIn: () => supernode()?.jobPort ?? null,
+      registryName: () => registryName(config, listen()),
+    },
+  });
+}
