@@ -5,10 +5,10 @@
 import { type Env, isDueAt, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { listRepositories } from "../../../content/repositories/repositories.ts";
+import { listRepositories, type Repository } from "../../../content/repositories/repositories.ts";
 import { findCursor } from "../../../events/cursors.ts";
 import { keyAfter, underAfter } from "../../../meta/keys.ts";
-import { type Fail, type Loop, longRounds, loop } from "../../../meta/loop.ts";
+import { type Fail, type Loop, longRounds, loop, type Next } from "../../../meta/loop.ts";
 import { runTransaction } from "../../../meta/outcome.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { isReadOnly } from "../../configuration/configuration.store.ts";
@@ -24,10 +24,13 @@ import { updateTimesConsumer } from "./update-times.store.ts";
 const everyMs = 60_000;
 /** A rebuild and the making of eStargz copies leave the update time as it is. Counts reveal them. */
 const recountEveryMs = 60 * 60_000;
+/** A pass reads every repository's record, so many repositories make passes and recounts rarer. */
+const waitMsPerRepository = { pass: 10, recount: 200 };
 /** The pause after each step, as a multiple of its duration. */
 const restFactor = { usual: 20, hurried: 1 };
 const restMsMax = 10_000;
-const hurryMs = 60_000;
+/** A later list asks for the others, or a pass finds them. */
+const wantedMax = 10_000;
 /** A repository that keeps changing is measured again after this time for each blob and manifest. */
 const waitMsPerLink = 10;
 const repositoriesPage = 200;
@@ -37,11 +40,12 @@ const linksPerStep = 512;
 
 export interface SizeMeasurer {
   readonly loop: Loop;
-  /** Reports that a list has lacked a current size. Measuring starts now and rests less for a while. */
-  hurry(): void;
+  /** Reports that a list has lacked the current sizes of these. They are measured now, with less rest. */
+  hurry(repositories: readonly Repository[]): void;
 }
 
 interface Page {
+  readonly count: number;
   readonly changed: readonly SizeState[];
   /** The names in the page's range that have a size and no repository. */
   readonly gone: readonly RepositoryName[];
@@ -60,44 +64,15 @@ export function createSizeMeasurer(env: Env, store: Store): SizeMeasurer {
   /** While the consumer of update times stays at this event, all sizes are current. */
   let settledSeq: number | null = null;
   let recountAtMs = clock.monotonic() + recountEveryMs;
-  let hurriesUntilMs = 0;
+  let passAtMs = clock.monotonic() + everyMs;
+  const wanted = new Map<RepositoryName, Repository>();
 
   async function paced<T>(signal: AbortSignal, step: () => Promise<T>): Promise<T> {
     const startMs = clock.monotonic();
     const result = await step();
-    const nowMs = clock.monotonic();
-    const factor = nowMs < hurriesUntilMs ? restFactor.hurried : restFactor.usual;
-    await clock.sleep(Math.min(restMsMax, (nowMs - startMs) * factor), signal);
+    const factor = wanted.size > 0 ? restFactor.hurried : restFactor.usual;
+    await clock.sleep(Math.min(restMsMax, (clock.monotonic() - startMs) * factor), signal);
     return result;
-  }
-
-  function readPage(after: string | null, recounts: boolean): Promise<Page> {
-    return withSnapshot(store, async (reader) => {
-      const page = await listRepositories(reader, {
-        project: null,
-        after,
-        limit: repositoriesPage,
-      });
-      const last = (page.more && page.repositories.at(-1)?.name) || null;
-      const rest = underAfter(measuredSizes.prefix, after);
-      const range = last === null ? rest : { ...rest, end: keyAfter(measuredSizes.key(last)) };
-      const limit = 2 * repositoriesPage;
-      const [states, stored, counts] = await Promise.all([
-        readSizeStates(reader, page.repositories),
-        measuredSizes.scanIds(reader, range, { limit }),
-        Promise.all(
-          recounts ? page.repositories.map(({ name }) => countManifests(reader, name)) : [],
-        ),
-      ]);
-      const live = new Set(page.repositories.map(({ name }) => name));
-      const hasOtherCount = ({ measured }: SizeState, index: number) =>
-        recounts && counts[index] !== measured?.manifests;
-      return {
-        changed: states.filter((state, index) => !state.isCurrent || hasOtherCount(state, index)),
-        gone: stored.filter((name) => !live.has(name)),
-        last,
-      };
-    });
   }
 
   function isDue({ measured, isCurrent }: SizeState): boolean {
@@ -143,33 +118,62 @@ export function createSizeMeasurer(env: Env, store: Store): SizeMeasurer {
     );
   }
 
-  async function run(signal: AbortSignal, fail: Fail): Promise<void> {
-    const [seq, isFrozen] = await Promise.all([
-      withSnapshot(store, (reader) => findCursor(reader, updateTimesConsumer.name)),
-      isReadOnly(store),
-    ]);
+  /** Returns false if one of them is not due yet, or has failed. */
+  async function measureDue(changed: readonly SizeState[], signal: AbortSignal, fail: Fail) {
+    const due = changed.filter(isDue);
+    let isDone = due.length === changed.length;
+    while (due.length > 0) {
+      const isStored = await measure(due.splice(0, measuredTogetherMax), signal).catch(fail);
+      signal.throwIfAborted();
+      if (isStored !== true) isDone = false;
+    }
+    return isDone;
+  }
+
+  async function measureWanted(signal: AbortSignal, fail: Fail): Promise<void> {
+    for (const left = [...wanted.values()]; left.length > 0; ) {
+      const page = left.splice(0, repositoriesPage);
+      const read = () => withSnapshot(store, (reader) => readSizeStates(reader, page));
+      const changed = (await paced(signal, read)).filter(({ isCurrent }) => !isCurrent);
+      await measureDue(changed, signal, fail);
+      for (const { name } of page) wanted.delete(name);
+    }
+  }
+
+  /** Looks at every repository, unless nothing has happened since the last pass. */
+  async function pass(signal: AbortSignal, fail: Fail): Promise<void> {
+    passAtMs = clock.monotonic() + everyMs;
+    const seq = await withSnapshot(store, (reader) => findCursor(reader, updateTimesConsumer.name));
     const recounts = clock.monotonic() >= recountAtMs;
-    if (isFrozen || (seq !== null && seq === settledSeq && !recounts)) return;
+    if (seq !== null && seq === settledSeq && !recounts) return;
     let isSettled = true;
+    let seen = 0;
     let after: string | null = null;
     do {
-      const { changed, gone, last }: Page = await paced(signal, () => readPage(after, recounts));
+      await measureWanted(signal, fail);
+      const page: Page = await paced(signal, () => readPage(store, after, recounts));
+      const { changed, gone } = page;
       if (gone.length > 0) {
         await runTransaction(store, async (transaction) =>
           ok(gone.map((name) => measuredSizes.delete(transaction, name))),
         );
       }
-      const due = changed.filter(isDue);
-      if (due.length < changed.length || gone.length > 0) isSettled = false;
-      while (due.length > 0) {
-        const isStored = await measure(due.splice(0, measuredTogetherMax), signal).catch(fail);
-        signal.throwIfAborted();
-        if (isStored !== true) isSettled = false;
-      }
-      after = last;
+      if (!(await measureDue(changed, signal, fail)) || gone.length > 0) isSettled = false;
+      seen += page.count;
+      after = page.last;
     } while (after !== null);
     settledSeq = isSettled ? seq : null;
-    if (recounts) recountAtMs = clock.monotonic() + recountEveryMs;
+    const nowMs = clock.monotonic();
+    passAtMs = nowMs + Math.max(everyMs, seen * waitMsPerRepository.pass);
+    if (recounts)
+      recountAtMs = nowMs + Math.max(recountEveryMs, seen * waitMsPerRepository.recount);
+  }
+
+  async function run(signal: AbortSignal, fail: Fail): Promise<Next> {
+    if (await isReadOnly(store)) return {};
+    await measureWanted(signal, fail);
+    if (clock.monotonic() >= passAtMs) await pass(signal, fail);
+    return { waitMs: Math.min(everyMs, Math.ceil(passAtMs - clock.monotonic())) };
   }
 
   const measuring = loop({
@@ -182,10 +186,39 @@ export function createSizeMeasurer(env: Env, store: Store): SizeMeasurer {
   });
   return {
     loop: measuring,
-    hurry() {
-      settledSeq = null;
-      hurriesUntilMs = clock.monotonic() + hurryMs;
+    hurry(repositories) {
+      for (const each of repositories) if (wanted.size < wantedMax) wanted.set(each.name, each);
       measuring.wake();
     },
   };
+}
+
+function readPage(store: Store, after: string | null, recounts: boolean): Promise<Page> {
+  return withSnapshot(store, async (reader) => {
+    const page = await listRepositories(reader, {
+      project: null,
+      after,
+      limit: repositoriesPage,
+    });
+    const last = (page.more && page.repositories.at(-1)?.name) || null;
+    const rest = underAfter(measuredSizes.prefix, after);
+    const range = last === null ? rest : { ...rest, end: keyAfter(measuredSizes.key(last)) };
+    const limit = 2 * repositoriesPage;
+    const [states, stored, counts] = await Promise.all([
+      readSizeStates(reader, page.repositories),
+      measuredSizes.scanIds(reader, range, { limit }),
+      Promise.all(
+        recounts ? page.repositories.map(({ name }) => countManifests(reader, name)) : [],
+      ),
+    ]);
+    const live = new Set(page.repositories.map(({ name }) => name));
+    const hasOtherCount = ({ measured }: SizeState, index: number) =>
+      recounts && counts[index] !== measured?.manifests;
+    return {
+      count: states.length,
+      changed: states.filter((state, index) => !state.isCurrent || hasOtherCount(state, index)),
+      gone: stored.filter((name) => !live.has(name)),
+      last,
+    };
+  });
 }

@@ -1,5 +1,6 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { basic } from "../../../auth/testing/auth-world.ts";
+import { listRepositories } from "../../../content/repositories/repositories.ts";
 import { finishDeletion } from "../../../content/repositories/repository-removal.ts";
 import { putCursor } from "../../../events/cursors.ts";
 import { outboxRows } from "../../../events/tables.ts";
@@ -28,7 +29,7 @@ function sceneOf({ call, env, store }: Api) {
     monotonic: () => passedMs,
     sleep: async () => {},
   };
-  const { loop } = createSizeMeasurer({ ...env, clock }, store);
+  const { hurry, loop } = createSizeMeasurer({ ...env, clock }, store);
   let seq = 0;
   const list = async (sort: string, authorization?: string): Promise<ApiRepository[]> =>
     (await call(`GET ${base}?sort=${sort}`, authorization ? { authorization } : {})).json;
@@ -42,6 +43,7 @@ function sceneOf({ call, env, store }: Api) {
     });
   return {
     list,
+    hurry,
     consumeEvents,
     states: async (sort: string, authorization?: string) =>
       (await list(sort, authorization)).map(({ name, size_state }) => `${name} ${size_state}`),
@@ -95,6 +97,18 @@ check("a size is outdated by a push or a deletion, and goes with its repository"
   await consumeEvents();
   await measure();
   equal(await withSnapshot(api.store, (at) => measuredSizes.get(at, repository("team/a"))), null);
+});
+
+check("a list has its own repositories measured at once, and starts no pass", async (api) => {
+  const { hurry, measure, push, states } = sceneOf(api);
+  await push("a", 1);
+  await push("b", 2);
+  const cursor = { project: null, after: "team/a", limit: 1 };
+  hurry((await withSnapshot(api.store, (at) => listRepositories(at, cursor))).repositories);
+  await measure(0);
+  deepEqual(await states("size"), ["team/b current", "team/a unmeasured"]);
+  await measure();
+  deepEqual(await states("size"), ["team/a current", "team/b current"]);
 });
 
 check("a change without an event is found within an hour", async (api) => {

@@ -44,7 +44,8 @@ export function sizeSortOf(
         Promise.all(repositories.map(maySee)),
       ]);
       const seen = states.map((state, index) => (allowed[index] ? state : null));
-      if (seen.some((state) => state?.isCurrent === false)) sizeMeasurer.hurry();
+      const lacking = seen.flatMap((state) => (state?.isCurrent === false ? state.repository : []));
+      if (lacking.length > 0) sizeMeasurer.hurry(lacking);
       return seen;
     },
   };
