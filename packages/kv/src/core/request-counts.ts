@@ -4,7 +4,7 @@ export interface RequestCounts {
   /** False in the heartbeat of a release before 0.6.0, whose counters all read as 0. */
   readonly hasRequestCounts: boolean;
   readonly requests: bigint;
-  /** Those that were refused, or that ended with a region error or an exception. On a busy store, an estimate. */
+  /** Those refused, or ended by a region error or an exception. On a busy store, an estimate. */
   readonly failedRequests: bigint;
   /** A sample of the requests, and the time that they took together. */
   readonly timedRequests: bigint;

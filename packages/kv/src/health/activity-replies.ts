@@ -1,5 +1,5 @@
 // The JSON responses of PD's `GET /pd/api/v1/activity/…` endpoints, a Sampan extension. Clients of other
-// releases read them, so fields may only be added. docs/reference/pd-api.md describes the fields.
+// releases read them, so fields may only be added. docs/reference/kv.md describes the fields.
 
 export interface StoreMove {
   store_id: number;

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { deflateSync } from "node:zlib";
 import type { HistoryView } from "@sampan/env/history";
 import { createSimulatedWorld } from "@sampan/env/simulated";
 import { encodeRegionKey, noFlow, noStats, type Region } from "../../core/index.ts";
@@ -11,7 +12,7 @@ import { createWriteBatch } from "../../engine/write-batch.ts";
 import type { HeatMapReply, MovesReply } from "../../health/activity-replies.ts";
 import type { ClusterState } from "../../health/cluster-state.ts";
 import { createPlacementDriver } from "../pd.ts";
-import { heatPrefix, readRecords } from "../records.ts";
+import { heatPrefix, readRecords, recordKey } from "../records.ts";
 import { page } from "../testing/page.ts";
 import { chain, region } from "../testing/pd-world.ts";
 import { columnBytesMax, HeatColumns } from "./heat-columns.ts";
@@ -41,6 +42,7 @@ async function openCluster({ env }: ReturnType<typeof createSimulatedWorld>, rep
   let beats = 0n;
   return {
     up,
+    data,
     writes,
     stop: () => current.stop(),
     async start() {
@@ -114,6 +116,31 @@ scenario("a hot region among many active ones keeps its own range", 1, async (cl
   }
   assert.equal((await cluster.call("GET activity/heat-map?figure=keys"))[0], 400);
   assert.equal((await cluster.call("GET activity/heat-map?span=month"))[0], 400);
+});
+
+scenario("light regions are sampled beyond a limit, and no traffic is lost", 1, async (cluster) => {
+  await cluster.join(1);
+  for (const each of chain(6_000, 1)) await cluster.report(each, each.id === 5_900 ? 9_000 : 10);
+  await cluster.pass(12);
+  const { columns, hottest, ranges } = await heatOf(cluster);
+  assert.deepEqual(ranges[hottest[0]?.range ?? -1]?.region_ids, [5_900]);
+  assert.ok(Math.abs((hottest[0]?.peak ?? 0) - 9_000) < 50);
+  assert.ok(Math.abs(sum(columns.findLast((column) => column.length > 0)) - 68_990) < 300);
+});
+
+scenario("heat records of another format do not stop PD", 1, async (cluster) => {
+  await cluster.stop();
+  const index = Math.floor(Date.parse((await heatOf(cluster)).start_time) / 60_000) + 59;
+  const column = { index, samples: 1, axis: [{}], values: ["a", "b", "c", "d"] };
+  const batch = createWriteBatch();
+  batch.put("raft", recordKey(heatPrefix, BigInt(index % 60)), deflateSync(JSON.stringify(column)));
+  batch.put("raft", Buffer.concat([heatPrefix, Buffer.of(1)]), Buffer.of(0));
+  await cluster.data.write(batch, { sync: true });
+  await cluster.start();
+  await cluster.join(1);
+  await cluster.report(region(1, "", null, 1), 800);
+  await cluster.pass(12);
+  assert.equal((await heatOf(cluster)).hottest[0]?.peak, 800);
 });
 
 scenario("traffic stays with its keys through a split and a merge", 1, async (cluster) => {

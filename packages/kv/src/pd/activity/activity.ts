@@ -40,6 +40,7 @@ export class Activity {
   readonly #history: History;
   readonly #stopping = new AbortController();
   #running: Promise<unknown> = Promise.resolve();
+  #hasWarned = false;
   /** The cluster's `heatFigures` per second, or null if they are unknown. */
   #rates: readonly number[] | null = null;
 
@@ -84,7 +85,9 @@ export class Activity {
     if (signal.aborted) return;
     const until = this.#stopping.signal;
     signal.addEventListener("abort", () => this.#stopping.abort(), { signal: until });
-    this.#running = Promise.all([this.#history.run(until), this.#recordHeat(until)]);
+    this.#running = Promise.all(
+      [this.#history.run(until), this.#recordHeat(until)].map((work) => this.#tolerate(work)),
+    );
     await this.#running;
   }
 
@@ -99,7 +102,10 @@ export class Activity {
       runPeriodically(this.#env.clock, { intervalMs: ms, delayMs: ms, run }, signal);
     const save = () => this.#tolerate(this.#columns.save());
     await this.#tolerate(this.#columns.load());
-    await Promise.all([every(loadWindowMs, () => this.#sample()), every(saveEveryMs, save)]);
+    await Promise.all([
+      every(loadWindowMs, () => this.#tolerate(this.#sample())),
+      every(saveEveryMs, save),
+    ]);
     await save();
   }
 
@@ -159,7 +165,7 @@ export class Activity {
     try {
       return stored && inflateSync(stored, { maxOutputLength: historyBytesMax });
     } catch {
-      // The history reports these bytes as damaged, and starts anew.
+      // The history reports these bytes as damaged, and starts empty.
       return stored;
     }
   }
@@ -170,13 +176,15 @@ export class Activity {
     await this.#deps.engine.write(batch, { sync: false });
   }
 
-  /** A write fails at each change of the leader. A failed disk is reported elsewhere. */
+  /**
+   * An error that reached PD would end its leadership or its process. An IoError is expected: a write fails
+   * at each change of the leader, and a failed disk is reported elsewhere.
+   */
   #tolerate(work: Promise<void>): Promise<void> {
     return work.catch((error: unknown) => {
-      if (!(error instanceof IoError)) throw error;
-      this.#env.log.debug("cannot read or save the cluster's history", {
-        error: errorMessage(error),
-      });
+      const level = error instanceof IoError || this.#hasWarned ? "debug" : "warn";
+      this.#hasWarned ||= level === "warn";
+      this.#env.log[level]("cannot record the cluster's history", { error: errorMessage(error) });
     });
   }
 }

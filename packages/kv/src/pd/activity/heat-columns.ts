@@ -87,13 +87,17 @@ function encode({ values, ...column }: Column): Buffer {
   return Buffer.from(new Uint8Array(deflated).buffer);
 }
 
-/** Returns null if the record is damaged. */
+/** Returns null if the record is damaged, or has another format. */
 function decode(bytes: Buffer): Column | null {
   try {
     const column = JSON.parse(`${inflateSync(bytes, { maxOutputLength: inflatedBytesMax })}`);
-    return column.samples > 0 && column.values.length === column.axis.length * figureCount
-      ? column
-      : null;
+    const { axis, samples, values } = column;
+    const isValid =
+      samples > 0 &&
+      values.length === axis.length * figureCount &&
+      values.every(Number.isFinite) &&
+      axis.every((key: unknown) => typeof key === "string");
+    return isValid ? column : null;
   } catch {
     return null;
   }

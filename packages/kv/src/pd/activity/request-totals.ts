@@ -1,4 +1,4 @@
-// Adds up the request counters in the stores' heartbeats. Each store's counters begin anew when it starts.
+// Adds up the request counters in the stores' heartbeats. Each store's counters begin at 0 when it starts.
 
 import type { Clock } from "@sampan/env";
 import type { RequestCounts, StoreId } from "../../core/index.ts";

@@ -2,7 +2,13 @@
 // region's flows only when they change, so the last report holds until the next one.
 
 import type { Clock } from "@sampan/env";
-import { perSecond, type RegionId, type RegionLoad, type StoreId } from "../../core/index.ts";
+import {
+  perSecond,
+  type Region,
+  type RegionId,
+  type RegionLoad,
+  type StoreId,
+} from "../../core/index.ts";
 import { Pacer } from "../pacer.ts";
 import type { Regions } from "../regions.ts";
 import { figureCount, type Heat, joinAxes, rangeOf } from "./heat.core.ts";
@@ -14,6 +20,11 @@ const keyBytesMax = 512;
  * and to each that has this fraction of a figure. That bounds the sort.
  */
 const chosenMax = 256;
+/**
+ * Beyond this many active regions, light ones are counted as part of a later one, until together they have
+ * this fraction of a figure. That bounds the memory and the searches of a sample.
+ */
+const separateMax = 2_048;
 const regionsPerTurn = 2_000;
 
 export interface TrafficSample {
@@ -22,9 +33,20 @@ export interface TrafficSample {
   readonly totals: readonly number[];
 }
 
+interface Flow {
+  readonly start: Uint8Array;
+  readonly end: Uint8Array | null;
+  readonly figures: readonly number[];
+}
+
 /** In the order of `heatFigures`. */
 function figuresOf({ read, write }: RegionLoad): number[] {
-  return [write.bytes, read.bytes, write.queries, read.queries].map(perSecond);
+  return [
+    perSecond(write.bytes),
+    perSecond(read.bytes),
+    perSecond(write.queries),
+    perSecond(read.queries),
+  ];
 }
 
 function keyOf(key: Uint8Array): string {
@@ -47,18 +69,8 @@ export class Traffic {
 
   /** Leaves out the regions whose leaders are not on these stores, because their reports are outdated. */
   async sample(heard: ReadonlySet<StoreId>): Promise<TrafficSample> {
-    const regions = this.#regions;
     const pacer = new Pacer(this.#clock, regionsPerTurn);
-    const flows: { start: Uint8Array; end: Uint8Array | null; figures: number[] }[] = [];
-    let totals = new Array<number>(figureCount).fill(0);
-    await pacer.each([...this.#active], (id) => {
-      const region = regions.byId(id);
-      const state = region && regions.stateOf(region);
-      if (state === null || !heard.has(state.leader ?? 0)) return;
-      const figures = figuresOf(state.stats);
-      flows.push({ start: state.region.startKey, end: state.region.endKey, figures });
-      totals = totals.map((total, at) => total + (figures[at] ?? 0));
-    });
+    const { flows, totals } = await this.#collect(heard, pacer);
     const keys = new Set<string>();
     const stride = Math.ceil(flows.length / chosenMax);
     await pacer.each(flows.entries(), ([at, { end, figures, start }]) => {
@@ -75,6 +87,35 @@ export class Traffic {
         values[offset + at] = (values[offset + at] ?? 0) + value;
     });
     return { heat: { axis, values }, totals };
+  }
+
+  async #collect(heard: ReadonlySet<StoreId>, pacer: Pacer) {
+    const regions = this.#regions;
+    const flows: Flow[] = [];
+    const totals = new Float64Array(figureCount);
+    const carried = new Float64Array(figureCount);
+    let last: Region | null = null;
+    const addFlow = ({ endKey, startKey }: Region): void => {
+      flows.push({ start: startKey, end: endKey, figures: [...carried] });
+      carried.fill(0);
+      last = null;
+    };
+    await pacer.each([...this.#active], (id) => {
+      const region = regions.byId(id);
+      const state = region && regions.stateOf(region);
+      if (state === null || !heard.has(state.leader ?? 0)) return;
+      const figures = figuresOf(state.stats);
+      let isSeparate = flows.length < separateMax;
+      for (let at = 0; at < figureCount; at++) {
+        totals[at] = (totals[at] ?? 0) + (figures[at] ?? 0);
+        carried[at] = (carried[at] ?? 0) + (figures[at] ?? 0);
+        isSeparate ||= (carried[at] ?? 0) * separateMax > (totals[at] ?? 0);
+      }
+      last = state.region;
+      if (isSeparate) addFlow(last);
+    });
+    if (last !== null) addFlow(last);
+    return { flows, totals: [...totals] };
   }
 }
 
