@@ -220,3 +220,20 @@ scenario("PD lists what a destination can restore, up to its log's checkpoint", 
   const names = (await read()).map(({ name }) => name);
   assert.ok(names.length === summariesMax && !names.includes("copy-0"), `${names}`);
 });
+
+scenario("a summary that fails is retried after a minute, not at each commit", async (world) => {
+  const { access } = await world.start("v1");
+  let listings = 0;
+  const destination = new Proxy(createMemoryDestination(), {
+    get() {
+      listings += 1;
+      throw new IoError("unavailable", "the bucket cannot be listed");
+    },
+  });
+  const summary = followSummary(world.env, { access, destination, name: "memory" });
+  for (const passedMs of [1_000, 1_000, 1_000, 60_000, 1_000]) {
+    summary.onNotice({ type: "committed", checkpoint: 1n });
+    await world.pass(passedMs);
+  }
+  assert.equal(listings, 2);
+});

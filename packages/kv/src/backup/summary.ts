@@ -17,6 +17,8 @@ import type { ProgressAccess } from "./feed/progress.ts";
 
 /** This also notices what other commands have deleted. */
 const refreshEveryMs = 600_000;
+/** Each attempt lists the destination, so it must not follow every commit. */
+const retryMs = 60_000;
 /** A full backup becomes a base only once the log has passed its end, which can take a few commits. */
 const commitsUntilBase = 4;
 /** A stop does not wait longer for a destination or a PD that is down. */
@@ -48,7 +50,8 @@ export function followSummary(env: Env, deps: SummaryDeps) {
   async function refresh(): Promise<void> {
     staleCommits = Math.max(0, staleCommits - 1);
     dueMs = env.clock.monotonic() + refreshEveryMs;
-    if (!(await recordSummary(env, deps))) staleCommits ||= 1;
+    if (!(await recordSummary(env, deps)))
+      [staleCommits, dueMs] = [0, env.clock.monotonic() + retryMs];
     running = null;
   }
   return {
