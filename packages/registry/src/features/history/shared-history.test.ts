@@ -6,8 +6,15 @@ import { IoError } from "@sampan/env";
 import type { Series, Span } from "@sampan/env/history";
 import type { Store } from "@sampan/kv/txn";
 import { overriding } from "../../blobs/overriding.ts";
-import { type MetaWorld, withMeta } from "../../meta/testing/meta-world.ts";
+import {
+  digestOf,
+  type MetaWorld,
+  repository,
+  uploadBlobs,
+  withMeta,
+} from "../../meta/testing/meta-world.ts";
 import { isBackedUp } from "../backup/backed-up.store.ts";
+import { sumBlobBytes } from "../storage/blob-bytes.ts";
 import { addSamples, historyPoints } from "./points.store.ts";
 import { createSharedHistory } from "./shared-history.ts";
 
@@ -88,4 +95,23 @@ test("a point replaces the one in its slot, and no backup has it", () =>
       Array(3).fill({ space: [2, 1] }),
     );
     assert.deepEqual(rows.filter(isBackedUp), []);
+  }));
+
+test("the sum of the space holds no snapshot between its pages", () =>
+  withMeta({}, async ({ env, store }) => {
+    await uploadBlobs(store, repository("library/a"), [digestOf("layer")]);
+    let open = 0;
+    const snapshot: Store["snapshot"] = async (...options) => {
+      const taken = await store.snapshot(...options);
+      open += 1;
+      const release = () => {
+        open -= 1;
+        taken.release();
+      };
+      return overriding(taken, { release });
+    };
+    const openInPauses: number[] = [];
+    const clock = overriding(env.clock, { sleep: async () => void openInPauses.push(open) });
+    assert.ok((await sumBlobBytes({ ...env, clock }, overriding(store, { snapshot }))) > 0);
+    assert.deepEqual(openInPauses, [0]);
   }));

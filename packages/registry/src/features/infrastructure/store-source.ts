@@ -29,7 +29,7 @@ export interface StoreSource {
   moves(): StoreResult<ApiKvMoves>;
   heatMap(figure: HeatFigure, span: HeatSpan): StoreResult<ApiKvHeatMap>;
   restoreTimes(): StoreResult<ApiKvRestoreTimes>;
-  /** Does what `sampan kv cluster remove` does, or `keep` for false. A store that has emptied is gone for good. */
+  /** Does what `sampan kv cluster remove` does, or `keep` for false. An emptied store cannot return. */
   setRemoving(storeId: number, isRemoving: boolean): StoreResult<null>;
   /** Does what `sampan kv cluster evict` does, or `unevict` for false, without waiting for the leaders. */
   setEvicted(storeId: number, isEvicted: boolean): StoreResult<null>;
