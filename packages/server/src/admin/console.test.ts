@@ -19,18 +19,20 @@ import type {
   ApiP2pNode,
   ApiRollOut,
 } from "@sampan/registry/schema";
+import { Closers } from "../closers.ts";
 import { readFlags, resolveConfig } from "../config/config.ts";
 import { kvSettings, resolveKvConfig } from "../config/kv-config.ts";
 import { listen } from "../http/listener.ts";
 import { makeKeyPair } from "../http/testing/certificate.ts";
 import type { ClusterSources } from "../kv/cluster-sources.ts";
+import { createKvConsole } from "../kv/console.ts";
 import { reportForVisitors, sourcesForVisitors } from "../kv/console-sources.ts";
 import { runKv, runPd } from "../roles/kv.ts";
 import { runSupernode } from "../roles/supernode.ts";
 import { describeConsole } from "../supernode/console-sources.ts";
 import type { RunningSupernode } from "../supernode/running-supernode.ts";
 import { createAdminServer } from "./admin-server.ts";
-import { consoleOnDemand } from "./console.ts";
+import { consoleOnDemand, type LoadConsole } from "./console.ts";
 
 const asBrowser = { headers: { accept: "text/html" } };
 const storePaths = ["", "/stores", "/sites", "/moves", "/heat-map", "/restore-times"]
@@ -83,13 +85,21 @@ function startKv(
   return start(context, (env, base, signal) => run(env, { ...base, ...role }, signal));
 }
 
-async function serve(
-  context: TestContext,
-  describe: (env: NodeEnv) => ConsoleDeps,
-): Promise<string> {
+function serve(context: TestContext, describe: (env: NodeEnv) => ConsoleDeps): Promise<string> {
   const env = createEnv();
+  return serveConsole(
+    context,
+    env,
+    consoleOnDemand(env, async () => describe(env)),
+  );
+}
+
+async function serveConsole(
+  context: TestContext,
+  env: NodeEnv,
+  console: LoadConsole,
+): Promise<string> {
   const health = { phase: () => "ready" as const };
-  const console = consoleOnDemand(env, async () => describe(env));
   const deps = { health, debug: () => [], pages: {}, refresh: async () => undefined, console };
   const server = createAdminServer(env, deps, { title: "", loopbackOnly: true });
   const opened = await listen(env, server, { address: { host: "127.0.0.1", port: 0 }, flag: "" });
@@ -175,6 +185,7 @@ test("a supernode's console hides names from its replies, filters and sort order
     ...image,
     id: `${at}`.repeat(16),
     tag: "secret-tag",
+    isNamedBySwarm: true,
     digest: `sha256:${at}`,
     manifests: [],
     counts: { done: 1, pulling: 0, failed: 0 },
@@ -294,6 +305,21 @@ test("a port that is more open than PD's own shows no address, label or member's
   const [store] = await read<ApiKvStore[]>(url, "/system/kv/stores");
   const [site] = await read<{ name: string }[]>(url, "/system/kv/sites");
   deepEqual([store?.site, site?.name], [`#${store?.id}`, `#${store?.id}`]);
+});
+
+test("a console beyond loopback shows no address, even if PD has no TLS", async (context) => {
+  const flags = { pd: "192.0.2.1:2379", statusListen: "192.0.2.2:20180", insecureListen: "true" };
+  const resolved = resolveKvConfig([readFlags(flags, kvSettings)]);
+  ok(resolved.ok);
+  const env = createEnv();
+  // Nothing listens on these addresses or connects to them.
+  const deps = { config: resolved.value.config, identity: null, role: "store" } as const;
+  const url = await serveConsole(
+    context,
+    env,
+    createKvConsole(env, deps, new Closers(env.log)).load,
+  );
+  match(await textOf(url, asBrowser), /<meta name="console-pd" content="">/);
 });
 
 test("a store's console quotes neither PD's errors nor the text of a finding", async (context) => {

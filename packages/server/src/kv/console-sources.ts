@@ -1,6 +1,6 @@
 // What the console of a cluster shows. Its port has no login, so it never shows a key, the name of a backup
 // or of a client, or an error text that PD has written. It also hides addresses, labels and the names of
-// members if PD's own port is better protected.
+// members if PD's own port may be better protected.
 
 import { type Env, err, ok, type Result } from "@sampan/env";
 import {

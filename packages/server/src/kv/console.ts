@@ -32,7 +32,7 @@ export function createKvConsole(
 ): KvConsole {
   const remote = role === "store" ? config.pd : null;
   const ports = role === "pd" ? [config.pdStatusListen] : [config.statusListen, config.storeListen];
-  const hidesAddresses = !isPdAsOpen(config, remote ?? [config.pdListen], ports);
+  const hidesAddresses = !isPdAsOpen(config, ports);
   const closing = new AbortController();
   closers.add("console", async () => closing.abort());
   let pd: OwnPd | null = null;
@@ -61,12 +61,11 @@ export function createKvConsole(
   };
 }
 
-/** Returns true if each visitor of the ports could read the cluster's addresses and labels from PD itself. */
-function isPdAsOpen(
-  { tlsCa }: KvConfig,
-  pd: readonly Address[],
-  ports: readonly (Address | "auto" | null)[],
-): boolean {
+/**
+ * Returns true if each visitor of the ports could read the cluster's addresses and labels from PD itself.
+ * Beyond loopback, a firewall may admit probes and Prometheus to a status port but not to PD.
+ */
+function isPdAsOpen({ tlsCa }: KvConfig, ports: readonly (Address | "auto" | null)[]): boolean {
   const areLocal = ports.every((port) => port === null || port === "auto" || isLoopback(port.host));
-  return tlsCa === null && (areLocal || !pd.some(({ host }) => isLoopback(host)));
+  return tlsCa === null && areLocal;
 }

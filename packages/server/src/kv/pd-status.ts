@@ -34,7 +34,9 @@ export async function openPdStatusPort(
   const { pdListen, pdStatusListen } = config;
   const isAuto = pdStatusListen === "auto";
   if (pdStatusListen === null || (isAuto && !isLoopback(pdListen.host))) return;
-  const address = isAuto ? { host: pdListen.host, port: defaultPort } : pdStatusListen;
+  // This port opens before PD's own, and must not take it.
+  const autoPort = pdListen.port === defaultPort ? 0 : defaultPort;
+  const address = isAuto ? { host: pdListen.host, port: autoPort } : pdStatusListen;
   let hasCaughtUp = false;
   const health: Health = {
     phase: () => (life.phase() === "ready" && !hasCaughtUp ? "waiting" : life.phase()),
