@@ -130,6 +130,7 @@ test("registries share a cluster, go on after its new start, and know which one 
       await env.clock.sleep(200);
     }
     deepEqual(await api("p2p"), { supernodes: [] });
+    deepEqual(await api("kv/restore-times"), { backups: [] });
     const { checks, findings } = (await api("health?refresh=true")) as ApiHealthReport;
     ok(checks.includes("kv-region-no-leader"));
     deepEqual(
