@@ -75,7 +75,7 @@ export interface Agent {
   /** Returns how long the supernode on this link keeps grants, or null if it keeps none. */
   loginMaxAgeOf(link: Link): number | null;
   downloads(): Iterable<Download>;
-  /** Stops sharing a cached item. Returns false if a client is reading it. */
+  /** Stops sharing a cached item that is to be removed. Returns false if a client is reading it. */
   release(digest: Digest): boolean;
   /** Returns the bytes received since startup, by origin, including those that were passed through. */
   received(): Readonly<Record<PieceOrigin, number>>;
@@ -267,10 +267,16 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
     },
     loginMaxAgeOf: (link) => logins.maxAgeOf(link),
     downloads: () => downloads,
-    release: (digest) => downloads.release(digest),
+    release: (digest) => releaseForRemoval(downloads, pulls, digest),
     received: () => passed.addedTo(downloads.received()),
     condition: () => condition.current(),
   };
+}
+
+function releaseForRemoval(downloads: Downloads, pulls: Pulls, digest: Digest): boolean {
+  const isReleased = downloads.release(digest);
+  if (isReleased) pulls.removed(digest);
+  return isReleased;
 }
 
 interface Observed extends Omit<ConditionDeps, "swarmBytes"> {

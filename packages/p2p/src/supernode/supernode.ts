@@ -138,7 +138,7 @@ export function createSupernode(
   // Every request in flight adds a listener.
   setMaxListeners(0, ending.signal);
   const links = new Set<Link>();
-  const { activity, counted, onReceived, receipts, rollOuts } = createRecords(env, given);
+  const { activity, counted, receipts, rollOuts, swarmHooks } = createRecords(env, given);
   const closed = new ClosedRegistries(env, { ...counted, agents: links }, ending.signal);
   const deps = { ...counted, receipts, source: closed.source };
   const agents = new Members(env);
@@ -185,7 +185,7 @@ export function createSupernode(
     holders,
     search,
     heldLayers,
-    onReceived,
+    ...swarmHooks,
     createTicket: (digest, trust) => createTicket(digest, deps.node, trust),
   });
   const requests = new AgentRequests(
@@ -302,7 +302,8 @@ function createRecords({ clock }: Env, deps: SupernodeDeps) {
     // The local registry's blobs are not cached, so each piece that is sent is read from its store.
     if (held instanceof BlobFile) countBlob(held.digest, added.fromSupernode);
   };
-  return { activity, counted, onReceived, receipts, rollOuts };
+  const onNamed = (repository: string): void => rollOuts.namedBySwarm(repository);
+  return { activity, counted, receipts, rollOuts, swarmHooks: { onNamed, onReceived } };
 }
 
 function sendSettings(link: Link, deps: SupernodeDeps, upstreams: readonly Upstream[]): void {

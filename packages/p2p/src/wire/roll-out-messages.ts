@@ -75,6 +75,8 @@ export type RollOutMessage =
       readonly total: PullBytes;
       readonly added: PullBytes;
     } & PullProgress)
+  /** Cancels the node's report, because only its cache had the image and no longer does. */
+  | { readonly type: "pull-withdrawn"; readonly image: PulledImage }
   /** A supernode sends this before a preheat task, which names the image only by its digest. */
   | { readonly type: "preheat-tag"; readonly image: PulledImage };
 
@@ -113,6 +115,7 @@ export const rollOutForms: Forms<RollOutMessage> = {
     startedAgoMs: u48,
   }),
   "preheat-tag": form(222, { image }),
+  "pull-withdrawn": form(223, { image }),
 };
 
 /** Returns a text that is the same on all nodes, and differs for each name. */

@@ -6,6 +6,7 @@ import { chmod, mkdtemp, open, readdir, rm, stat, writeFile } from "node:fs/prom
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { createNodeEnv } from "@sampan/env/node";
 import { computeDigest, type Digest, mediaTypes, parseRepositoryName } from "@sampan/oci/model";
 import { bytesSource, createRemote } from "@sampan/oci/remote";
@@ -216,6 +217,18 @@ test("a blob of the registry reaches a node that may read it, and is stored once
   deepEqual(await (await api("p2p/nodes?page=2")).json(), []);
   equal((await api("p2p/nodes?q=name")).status, 400);
   equal(((await (await api("kv")).json()) as ApiKvStatus).embedded?.writable, true);
+
+  // The registry's files are the origin. What was sent from them counts once the node has reported it.
+  const received = { fromPeers: 0, fromSupernode: content.length, fromSource: 0, sent: 0 };
+  membership.send(node.link, { type: "progress", ...received });
+  let originBytes = 0;
+  for (let tries = 0; originBytes < content.length && tries < 300; tries++) {
+    await sleep(100);
+    originBytes = ((await (await api("p2p")).json()) as ApiP2pStatus).supernode?.origin_bytes ?? 0;
+  }
+  // The proof of possession reads a sample of the blob.
+  const extraBytes = originBytes - content.length;
+  ok(extraBytes >= 0 && extraBytes <= 64 * 1024, String(originBytes));
 });
 
 test("without anonymous access, the admin port names no repository, and caches are told", async (context) => {

@@ -1,4 +1,4 @@
-// Real supernodes and agents on loopback, whose roll-outs are compared with a count at the origin.
+// A real supernode and agents on loopback, whose roll-outs are compared with a count at the origin.
 
 import { deepEqual, doesNotMatch, equal, ok } from "node:assert/strict";
 import { once } from "node:events";
@@ -13,24 +13,27 @@ import { createNodeEnv } from "@sampan/env/node";
 import { computeDigest, formatContentRange, parseRange } from "@sampan/oci/model";
 import { buildImage, randomLayer, seededRandom } from "@sampan/oci/testing";
 import type { RollOutReader } from "@sampan/p2p/supernode";
-import type { ApiRollOut, ApiRollOutDetail, ApiRollOutNodePage } from "@sampan/registry/schema";
+import type {
+  ApiJoinToken,
+  ApiRollOut,
+  ApiRollOutDetail,
+  ApiRollOutNodePage,
+} from "@sampan/registry/schema";
 import { resolveAgentConfig } from "../config/agent-config.ts";
 import { agentSettings } from "../config/agent-settings.ts";
 import { readFlags, resolveConfig } from "../config/config.ts";
 import { readLocalAccess } from "../preheat/local-access.ts";
 import { type AgentReady, runAgent } from "../roles/agent.ts";
-import { type RegistryReady, runRegistry } from "../roles/registry.ts";
+import { runSupernode } from "../roles/supernode.ts";
 import { createVisitorRollOutSource } from "./roll-out-source.ts";
 
 const free = "127.0.0.1:0";
-const adminPassword = "correct-horse";
-const authorization = `Basic ${Buffer.from(`admin:${adminPassword}`).toString("base64")}`;
 const stream = { write: () => undefined };
 const newEnv = () =>
   createNodeEnv({ service: "test", log: { level: "error", format: "json", stream } });
 const random = seededRandom(5);
 const image = buildImage(
-  [400_000, 500_000].map((layerBytes) => randomLayer(random, { layerBytes })),
+  [270_000, 280_000].map((layerBytes) => randomLayer(random, { layerBytes })),
 );
 const blobs = [image.config, ...image.layers];
 const imageBytes = blobs.reduce((sum, { bytes }) => sum + bytes.length, 0);
@@ -69,35 +72,46 @@ async function startSwarm(context: TestContext) {
     await Promise.all(roles);
     await rm(directory, { recursive: true });
   });
-  const start = <Ready>(run: (showReady: (ready: Ready) => void) => Promise<unknown>) =>
-    new Promise<Ready>((resolve, reject) => roles.push(run(resolve).then(reject, reject)));
   const place = (name: string) =>
     ({ version: "1.2.3", data: { path: join(directory, name), create: "directory" } }) as const;
-  const flags = { listen: free, adminListen: "off" };
-  const ofRegistry = resolveConfig([readFlags({ ...flags, advisoryFeed: "off", adminPassword })]);
-  const ofAgent = resolveAgentConfig([readFlags({ ...flags, piecesListen: free }, agentSettings)]);
-  ok(ofRegistry.ok && ofAgent.ok);
-  const { listen, supernode } = await start<RegistryReady>((showReady) => {
-    const hooks = { showReady, showPassword: () => undefined, onReload: () => undefined };
-    const role = { ...place("registry"), ...ofRegistry.value, ...hooks, withSupernode: true };
-    return runRegistry(newEnv(), role, stopping.signal);
-  });
-  const access = await readLocalAccess(join(directory, "registry"));
-  ok(supernode !== null && access.ok);
-  const agent = (name: string) =>
-    start<AgentReady>((showReady) => {
-      const join = { addresses: [supernode.address], token: supernode.createToken(600_000) };
-      return runAgent(
-        newEnv(),
-        { ...place(name), ...ofAgent.value, join, showReady },
-        stopping.signal,
-      );
+  const ofSupernode = resolveConfig([readFlags({ supernodeListen: free, adminListen: "off" })]);
+  const flags = { listen: free, adminListen: "off", piecesListen: free };
+  const ofAgent = resolveAgentConfig([readFlags(flags, agentSettings)]);
+  ok(ofSupernode.ok && ofAgent.ok);
+  roles.push(
+    runSupernode(newEnv(), { ...place("supernode"), ...ofSupernode.value }, stopping.signal),
+  );
+  const access = await poll(
+    () => readLocalAccess(join(directory, "supernode")),
+    (read) => read.ok,
+  );
+  ok(access.ok);
+  const ask = (path: string, token = access.value.token, init: RequestInit = {}) =>
+    fetch(new URL(path, access.value.url), {
+      ...init,
+      headers: { authorization: `Bearer ${token}` },
     });
-  const ask = (path: string, token = access.value.token): Promise<Response> =>
-    fetch(new URL(path, access.value.url), { headers: { authorization: `Bearer ${token}` } });
-  const read = async <Body>(path: string): Promise<Body> =>
-    (await (await ask(path)).json()) as Body;
-  return { agent, ask, read, registry: `127.0.0.1:${listen.port}` };
+  const read = async <Body>(path: string, init?: RequestInit): Promise<Body> =>
+    (await (await ask(path, undefined, init)).json()) as Body;
+  const anHour = { method: "POST", body: '{"hours":1}' };
+  const { address, token } = await read<ApiJoinToken>("/nodes/join-tokens", anHour);
+  const agent = (name: string) =>
+    new Promise<AgentReady>((showReady, reject) => {
+      const role = {
+        ...place(name),
+        ...ofAgent.value,
+        join: { addresses: [address], token },
+        showReady,
+      };
+      roles.push(runAgent(newEnv(), role, stopping.signal).then(reject, reject));
+    });
+  const firstDone = async (repository: string): Promise<ApiRollOut> => {
+    const list = () => read<ApiRollOut[]>(`/roll-outs?repository=${repository}`);
+    const [found] = await poll(list, ([first]) => first?.counts.done === 1);
+    ok(found);
+    return found;
+  };
+  return { agent, ask, firstDone, read };
 }
 
 async function pull({ listen }: AgentReady, registry: string, repository: string): Promise<void> {
@@ -109,30 +123,29 @@ async function pull({ listen }: AgentReady, registry: string, repository: string
   }
 }
 
-async function until(
-  { read }: Awaited<ReturnType<typeof startSwarm>>,
-  repository: string,
-  isReady: (rollOut: ApiRollOut) => boolean,
-): Promise<ApiRollOut> {
+async function poll<Value>(
+  read: () => Promise<Value>,
+  isReady: (value: Value) => boolean,
+): Promise<Value> {
   for (let tries = 0; ; tries++) {
-    const [found] = await read<ApiRollOut[]>(`/roll-outs?repository=${repository}`);
-    if (found && isReady(found)) return found;
-    ok(tries < 300, JSON.stringify(found));
-    await sleep(100);
+    const value = await read();
+    if (isReady(value)) return value;
+    ok(tries < 600, JSON.stringify(value));
+    await sleep(50);
   }
 }
 
 test("the job port shows what an origin sent, and nothing for cached layers", async (context) => {
   const [origin, swarm] = [await startOrigin(context), await startSwarm(context)];
-  const [a, b] = [await swarm.agent("a"), await swarm.agent("b")];
+  const [a, b] = await Promise.all([swarm.agent("a"), swarm.agent("b")]);
   await pull(a, origin.registry, "team/cold");
-  const cold = await until(swarm, "team/cold", ({ counts }) => counts.done === 1);
+  const cold = await swarm.firstDone("team/cold");
   deepEqual(
     [cold.bytes.from_origin, origin.sent.bytes, cold.size],
     [imageBytes, imageBytes, imageBytes],
   );
   await pull(b, origin.registry, "team/warm");
-  const warm = await until(swarm, "team/warm", ({ counts }) => counts.done === 1);
+  const warm = await swarm.firstDone("team/warm");
   equal(warm.bytes.from_origin, origin.sent.bytes - imageBytes);
   ok(warm.bytes.from_origin <= image.config.bytes.length);
   equal(warm.bytes.from_peers + warm.bytes.from_supernode, imageBytes - image.config.bytes.length);
@@ -160,39 +173,25 @@ test("the job port shows what an origin sent, and nothing for cached layers", as
   );
 });
 
-test("what a supernode sends from its own registry's files is from the origin", async (context) => {
-  const swarm = await startSwarm(context);
-  const send = async (method: string, path: string, body: Uint8Array, type: string) => {
-    const headers = { authorization, "content-type": type };
-    const url = `http://${swarm.registry}/v2/library/app/${path}`;
-    equal((await fetch(url, { method, headers, body })).status, 201);
-  };
-  for (const { bytes, digest } of blobs)
-    await send("POST", `blobs/uploads/?digest=${digest}`, bytes, "application/octet-stream");
-  await send("PUT", "manifests/v1", image.manifest.bytes, image.manifest.mediaType);
-  await pull(await swarm.agent("a"), swarm.registry, "library/app");
-  const found = await until(swarm, "library/app", ({ bytes }) => bytes.from_origin >= imageBytes);
-  equal(found.counts.done, 1);
-  // The proof of possession reads a sample of each layer.
-  ok(found.bytes.from_origin <= imageBytes + 64 * 1024, String(found.bytes.from_origin));
-});
-
-test("a visitor sees no tag, no repository of a closed registry and no departed node", () => {
-  const summaries = ["open.example", "closed.example"].map((registry, index) => ({
-    id: `secret-id-00000${index}`,
-    registry,
-    repository: index === 0 ? "team/app" : "secret/app",
-    tag: "secret-tag",
-    digest: computeDigest(new Uint8Array(1)),
-    manifests: [],
-    size: 1,
-    startedMs: 0,
-    updatedMs: 0,
-    counts: { done: 1, pulling: 0, failed: 0, "not-pulled": 0, "not-reporting": 0 },
-    connectedNodes: 0,
-    receivedBytes: { fromPeers: 0, fromSupernode: 0, fromSource: 0 },
-    readBytes: 0,
-  }));
+test("a visitor sees no tag, no departed node, and no repository that /swarms has not shown", () => {
+  const summaries = ["open.example", "closed.example", "unasked.example"].map(
+    (registry, index) => ({
+      id: `secret-id-00000${index}`,
+      registry,
+      repository: index === 0 ? "team/app" : "secret/app",
+      tag: "secret-tag",
+      isNamedBySwarm: registry !== "unasked.example",
+      digest: computeDigest(new Uint8Array(1)),
+      manifests: [],
+      size: 1,
+      startedMs: 0,
+      updatedMs: 0,
+      counts: { done: 1, pulling: 0, failed: 0, "not-pulled": 0, "not-reporting": 0 },
+      connectedNodes: 0,
+      receivedBytes: { fromPeers: 0, fromSupernode: 0, fromSource: 0 },
+      readBytes: 0,
+    }),
+  );
   const node = { id: "secret-id", name: "secret-host", isConnected: false, pull: null };
   const timeline = { startMs: 0, stepMs: 1_000, done: [], pulling: [], failed: [] };
   const rollOuts: RollOutReader = {
@@ -209,9 +208,9 @@ test("a visitor sees no tag, no repository of a closed registry and no departed 
   const listed = source.list({});
   const page = { offset: 0, limit: 9 };
   const all = listed.map(({ id }) => [source.find(id)?.repository, source.nodes(id, page)?.total]);
-  deepEqual(all.flat(), ["team/app", 1, "", 1]);
+  deepEqual(all.flat(), ["team/app", 1, "", 1, "", 1]);
   const shown = listed.map(({ id }) => [source.find(id), source.nodes(id, page)]);
-  doesNotMatch(JSON.stringify([listed, shown]), /secret|closed/);
+  doesNotMatch(JSON.stringify([listed, shown]), /secret|closed|unasked/);
   deepEqual(source.list({ repository: "secret/app" }), []);
   equal(source.nodes(listed[0]?.id ?? "", { ...page, name: "secret" })?.total, 0);
   equal(source.find("secret-id-000000"), null);

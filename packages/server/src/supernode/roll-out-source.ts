@@ -46,9 +46,12 @@ export function createRollOutSource(
 }
 
 /**
- * Reveals no more names than `/swarms` and `/nodes` do: no tag, no repository of a closed registry, and no
- * name of a disconnected node. An ID is a hash of those names and would confirm a guess, so it is replaced.
- * Create it once, because the IDs differ for each source.
+ * Reveals no more names than `/swarms` and `/nodes` have: no tag, no name of a disconnected node, and no
+ * repository of a closed registry. A repository that only agents have reported is hidden too, because this
+ * supernode may never have asked its registry, and so not know that it is closed.
+ *
+ * An ID is a hash of those names and would confirm a guess, so it is replaced. Create the source once,
+ * because the IDs differ for each.
  */
 export function createVisitorRollOutSource(
   env: Pick<Env, "random">,
@@ -59,7 +62,7 @@ export function createVisitorRollOutSource(
     createHmac("sha256", secret).update(id).digest("hex").slice(0, id.length);
   const hide = (rollOut: RollOutSummary): RollOutSummary => {
     const isClosed = supernode.requiresLogin?.(rollOut.registry) === true;
-    const names = isClosed ? { registry: "", repository: "" } : {};
+    const names = isClosed || !rollOut.isNamedBySwarm ? { registry: "", repository: "" } : {};
     return { ...rollOut, ...names, id: aliasOf(rollOut.id), tag: "" };
   };
   const rollOuts: RollOutReader = {

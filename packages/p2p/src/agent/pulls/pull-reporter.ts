@@ -42,6 +42,7 @@ export class PullReporter {
   /** Sends the report if it is due. Returns false if a change is left for a later call. */
   report(pull: Pull): boolean {
     const now = this.#clock.monotonic();
+    if (pull.isWithdrawn) this.#withdraw(pull);
     const progress = pull.progress(now);
     if (progress === null) return true;
     const { image, manifests, size } = pull;
@@ -72,6 +73,14 @@ export class PullReporter {
       link.send({ type: "pull-report", image, manifests, size, total, added, ...progress });
     }
     return isCurrent;
+  }
+
+  /** A supernode that has had a report and is not connected now is told in a later call. */
+  #withdraw(pull: Pull): void {
+    for (const link of this.#links()) {
+      if (this.#sent.get(pull)?.delete(rendezvousName(link)))
+        link.send({ type: "pull-withdrawn", image: pull.image });
+    }
   }
 }
 

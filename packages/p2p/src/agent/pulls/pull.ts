@@ -55,6 +55,8 @@ export class Pull {
   image: PulledImage;
   /** Null until a client requests a blob. */
   state: PullState | null = null;
+  /** Once it is set, this object follows no further request. */
+  isWithdrawn = false;
   readonly bytes = { fromPeers: 0, fromSupernode: 0, fromSource: 0 };
   readonly reads = new Set<BlobRead>();
   readonly #platforms = new Map<Digest, Platform>();
@@ -63,6 +65,8 @@ export class Pull {
   readonly #waits = new Map<PullCause, number>();
   #cause: PullCause = "none";
   #isPreheat = false;
+  /** A container runtime keeps its own copy of what it pulls. */
+  #hasRuntime = false;
   /** True if the manifest was served again after the pull had ended. */
   #isRenewed = false;
   #startedAt = 0;
@@ -101,7 +105,17 @@ export class Pull {
     for (const [digest, platform] of other.#platforms) this.#platforms.set(digest, { ...platform });
     for (const [digest, { bytes }] of other.#blobs) this.#blobs.set(digest, newBlob(bytes));
     this.#startedAt = this.#activeAt = now;
+    this.#hasRuntime = true;
     this.#end("done", "had-layers");
+  }
+
+  /** Undoes a finished pull if the node had it only in the cache, which has lost this blob. */
+  withdrawIfItNeeds(digest: Digest): void {
+    const state = this.#blobs.get(digest)?.state ?? "unrequested";
+    if (this.state !== "done" || this.#hasRuntime || state === "unrequested") return;
+    this.state = null;
+    this.isWithdrawn = true;
+    this.#blobs.clear();
   }
 
   lists(digest: Digest): boolean {
@@ -129,6 +143,7 @@ export class Pull {
       this.#isPreheat = true;
     }
     this.#isPreheat &&= client === "preheat";
+    this.#hasRuntime ||= client === "runtime";
     this.#activeAt = now;
     const blob = this.#blobs.get(digest);
     if (blob?.state === "unrequested") blob.state = "requested";

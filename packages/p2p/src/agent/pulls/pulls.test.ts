@@ -189,6 +189,39 @@ scenario("a preheat is a roll-out of its tag, which a later pull continues", asy
   equal(s.supernode.supernode.rollOuts?.list()[0]?.readBytes, s.cluster.source.sentBytes);
 });
 
+scenario("a removal from the cache undoes a preheat, but not a runtime's pull", async (s) => {
+  const image = { registry: "registry.example", repository, reference: "v1", credential: "" };
+  const content = { type: "image", ...image, platforms: [] } as const;
+  const preheat = async (): Promise<void> => {
+    s.supernode.supernode.preheat.start({ content, scope: { type: "all" } });
+    await s.clock.sleep(5_000);
+  };
+  await preheat();
+  await pull(s.b, "v1", v1);
+  await s.clock.sleep(100);
+  for (const { agent } of [s.a, s.b]) ok(agent.release(first.digest));
+  await s.clock.sleep(100);
+  deepEqual(seen(s.supernode), ["v1: a not-pulled, b done"]);
+  equal(s.supernode.supernode.rollOuts?.list()[0]?.counts.done, 1);
+  await preheat();
+  deepEqual(seen(s.supernode), ["v1: a done preheated, b done"]);
+});
+
+scenario(
+  "a restarted supernode knows that none of its swarms has named a repository",
+  async (s) => {
+    const named = ({ supernode }: VirtualSupernode) =>
+      supernode.rollOuts?.list().map(({ isNamedBySwarm }) => isNamedBySwarm);
+    await pull(s.a, "v1", v1);
+    await s.clock.sleep(100);
+    deepEqual(named(s.supernode), [true]);
+    await s.supernode.stop();
+    const restarted = s.cluster.supernode();
+    await s.clock.sleep(40_000);
+    deepEqual([named(restarted), restarted.supernode.status().swarms], [[false], []]);
+  },
+);
+
 test("of several supernodes, one has the nodes and each has its own reads", () =>
   play(async (cluster, clock) => {
     const image = buildImage([base, first, second, layer(), layer()]);

@@ -142,6 +142,14 @@ export class Pulls {
     this.#activate(pull);
   }
 
+  /** Notes that an operator has removed an item from the cache. */
+  removed(digest: Digest): void {
+    for (const pull of this.#listing(digest)) {
+      pull.withdrawIfItNeeds(digest);
+      if (pull.isWithdrawn) this.#reporter.report(pull);
+    }
+  }
+
   /** Reports to the supernodes that lack a pull. Call it when the links have changed. */
   announce(): void {
     for (const pull of this.#pulls.values()) this.#reporter.report(pull);
@@ -154,7 +162,7 @@ export class Pulls {
 
   /** A runtime that has an image only resolves its tag, which may be a new one. */
   #resolved(image: PulledImage): void {
-    if (this.#pulls.has(imageKey(image))) return void this.#use(image);
+    if (this.#pulls.get(imageKey(image))?.isWithdrawn === false) return void this.#use(image);
     const same = [...this.#pulls.values()].find(
       (pull) => pull.isPulled && pull.image.digest === image.digest,
     );
@@ -166,7 +174,8 @@ export class Pulls {
 
   #use(image: PulledImage): Pull {
     const key = imageKey(image);
-    const pull = this.#pulls.get(key) ?? new Pull(image);
+    const known = this.#pulls.get(key);
+    const pull = known === undefined || known.isWithdrawn ? new Pull(image) : known;
     pull.image = image;
     this.#pulls.delete(key);
     if (this.#pulls.size >= pullsMax) {

@@ -46,6 +46,17 @@ export class NodeRows {
     this.#values.set([codes, startMs, durationMs, movedBytes], index * fields);
   }
 
+  /** Returns false if the node has no row. The last row takes its place. */
+  delete(node: number): boolean {
+    const index = this.#indexOf(node);
+    if (index < 0) return false;
+    this.counts[this.#at(index).state] -= 1;
+    const last = --this.#length;
+    this.#nodes.copyWithin(index, last, last + 1);
+    this.#values.copyWithin(index * fields, last * fields, (last + 1) * fields);
+    return true;
+  }
+
   all(): NodeRow[] {
     return Array.from({ length: this.#length }, (_, index) => this.#at(index));
   }

@@ -3,6 +3,7 @@
 
 import { createHash } from "node:crypto";
 import type { Clock } from "@sampan/env";
+import { BoundedCache } from "@sampan/env/cache";
 import type { Digest } from "@sampan/oci/model";
 import type { Link } from "../../wire/link.ts";
 import type { Message, MessageOf, NodeId } from "../../wire/messages.ts";
@@ -35,6 +36,7 @@ export interface RollOutLimits {
 }
 
 const defaultLimits: RollOutLimits = { rollOutsMax: 200, rowsMax: 100_000, nodesMax: 20_000 };
+const swarmNamesMax = 2_048;
 /** An agent cannot date a pull further back. */
 const ageMsMax = 365 * 24 * 3_600_000;
 
@@ -69,6 +71,7 @@ export class RollOuts implements RollOutReader {
   readonly #all = new Map<string, RollOut>();
   readonly #names = new NodeNames();
   readonly #origins: OriginShares;
+  readonly #swarmNames = new BoundedCache<string, true>({ max: swarmNamesMax });
   #rowCount = 0;
 
   constructor(clock: Clock, deps: RollOutsDeps, limits = defaultLimits) {
@@ -80,6 +83,10 @@ export class RollOuts implements RollOutReader {
 
   /** Handles a message. Returns false if it is not about a pull. One without a valid receipt is ignored. */
   take(link: Link, message: Message): boolean {
+    if (message.type === "pull-withdrawn") {
+      this.#withdraw(link, message.image);
+      return true;
+    }
     if (message.type !== "pull-begun" && message.type !== "pull-report") return false;
     const rollOut = this.#open(message.image);
     if (rollOut === null) return true;
@@ -99,6 +106,11 @@ export class RollOuts implements RollOutReader {
       type: "preheat-tag",
       image: { ...name, receipt: this.#deps.receipts.issue(name) },
     });
+  }
+
+  /** Notes the `REGISTRY/REPOSITORY` that the status of a swarm shows. */
+  namedBySwarm(name: string): void {
+    this.#swarmNames.set(name, true);
   }
 
   readFromOrigin(digest: Digest, bytes: number): void {
@@ -194,6 +206,14 @@ export class RollOuts implements RollOutReader {
       if (manifests.size < pullManifestsMax) manifests.add(digest);
   }
 
+  /** It needs no receipt, because a node can delete only its own row. */
+  #withdraw(link: Link, image: ImageName): void {
+    const node = this.#names.find(link.node)?.number;
+    if (node === undefined || !this.#all.get(imageKey(image))?.rows.delete(node)) return;
+    this.#rowCount -= 1;
+    this.#names.release(node);
+  }
+
   #trim(): void {
     const { nodesMax, rollOutsMax, rowsMax } = this.#limits;
     while (
@@ -241,6 +261,7 @@ export class RollOuts implements RollOutReader {
       repository,
       tag,
       digest,
+      isNamedBySwarm: this.#swarmNames.has(`${registry}/${repository}`),
       manifests: [...rollOut.manifests],
       size: rollOut.size,
       startedMs: baseMs + rollOut.startMs,

@@ -7,6 +7,8 @@ import type { Reason, Timeline } from "./analysis.ts";
 export interface RollOutSummary extends ImageName {
   /** The same on every supernode. */
   readonly id: string;
+  /** True if one of this supernode's swarms has had the repository in its status. */
+  readonly isNamedBySwarm: boolean;
   readonly manifests: readonly Digest[];
   readonly size: number;
   readonly startedMs: number;

@@ -49,7 +49,6 @@ export interface NodeActivity extends LinkedNode {
   readonly receivedBytes: ReceivedBytes;
 }
 
-/** What has happened since the supernode started, including in swarms that are now closed. */
 /** Figures that cost nothing to read. The bytes and the requests are counted from the start. */
 export interface SupernodeTotals {
   /** What the agents report having received from peers, and from this supernode. */
@@ -62,6 +61,7 @@ export interface SupernodeTotals {
   readonly cacheBytes: number;
 }
 
+/** What has happened since the supernode started, including in swarms that are now closed. */
 export interface SupernodeActivity {
   /** Wall-clock time. */
   readonly startedMs: number;

@@ -62,6 +62,8 @@ export interface SwarmDeps {
   readonly idleSeeders: () => number;
   /** Called with the bytes that a member has received since its previous report. */
   readonly onReceived: (link: Link, added: ReceivedBytes, held?: HeldBlob) => void;
+  /** Called with the repository that the status shows from now on. */
+  readonly onNamed: (repository: string) => void;
 }
 
 /** An admitted node enters within this time, unless its client only asked for the size. */
@@ -242,6 +244,7 @@ export class Swarm {
     // A rejected client does not keep the swarm open, so it can be reopened for its registry.
     this.#wantedAt = this.#env.clock.monotonic();
     this.#repository = `${caller.registry}/${caller.repository}`;
+    if (!isFileId(caller.digest)) this.#deps.onNamed(this.#repository);
     this.#callers.add(caller);
     this.#sourceFetch.wanted.start();
     return true;

@@ -53,7 +53,7 @@ const pollMs = 100;
 /** `isFull` is set if the client cannot get the blob whole now, as when it does not fit in the cache. */
 export type Admission = Result<Trust, Refusal & { readonly isFull?: boolean }>;
 
-export interface SwarmsDeps extends Pick<SwarmDeps, "onReceived" | "origin"> {
+export interface SwarmsDeps extends Pick<SwarmDeps, "onNamed" | "onReceived" | "origin"> {
   readonly source: Source;
   readonly signer: Pick<Signer, "keyedHash">;
   readonly files?: FileSource;
@@ -327,7 +327,7 @@ export class Swarms {
       ? this.#holdWhole(digest, bytes, segment?.overdraftBytes ?? 0)
       : this.#holdForPart(reader));
     const { held } = holding;
-    const { createTicket, exchange, onReceived } = this.#deps;
+    const { createTicket, exchange, onNamed, onReceived } = this.#deps;
     const lasting = reader && holding.isSoleSource ? this.#parts.openingOf(reader.caller) : null;
     const provenOpening = 1 + this.#env.random.int(2 ** 32 - 1);
     const opening = lasting ?? provenOpening;
@@ -339,6 +339,7 @@ export class Swarms {
       membership,
       opening,
       provenOpening,
+      onNamed,
       onReceived,
       idleSeeders: () => exchange.idleSeeders?.(digest) ?? 0,
       origin: this.#deps.origin,

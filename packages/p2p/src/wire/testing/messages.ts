@@ -23,6 +23,7 @@ const pullBytes = { fromPeers: 3, fromSupernode: 2, fromSource: 1 };
 export const sampleMessages: { readonly [Type in MessageType]: MessageOf<Type> } = {
   ...preheatSamples,
   "preheat-tag": { type: "preheat-tag", image: pulled },
+  "pull-withdrawn": { type: "pull-withdrawn", image: pulled },
   "pull-begun": { type: "pull-begun", image: pulled, blobs: [digest] },
   "pull-report": {
     type: "pull-report",
