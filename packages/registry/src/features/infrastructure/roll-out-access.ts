@@ -1,9 +1,11 @@
 // Decides which roll-outs a caller may see, and which of their nodes.
 
-import type { Store } from "@sampan/kv/txn";
+import type { Reader, Store } from "@sampan/kv/txn";
+import { parseReference, parseRepositoryName } from "@sampan/oci/model";
 import type { Identity } from "../../auth/auth.ts";
 import { onlyRepositoryOf } from "../../auth/identity.ts";
 import { isAdmin, subjectsIn } from "../../auth/permissions/permissions.ts";
+import { statManifest } from "../../content/manifests/manifests.ts";
 import { parseProjectName } from "../../core/project-name.ts";
 import { mayUseRepository, repositoriesFor } from "../../core/rbac.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
@@ -50,15 +52,25 @@ function findViewerByPermissions(isOwnName: (registry: string) => boolean): Find
     );
     // A virtual project's images belong to its members, which the caller may be unable to read.
     const projects = new Map(found.flatMap((each) => (each.virtualOf ? [] : [[each.name, each]])));
+    const projectOf = (rollOut: ApiRollOut) => {
+      const name = projectNameOf(rollOut);
+      return name === null ? undefined : projects.get(name);
+    };
+    // A roll-out that began before its project is of a deleted one, unless the image was pushed again.
+    // Its `update_time` proves nothing, because nodes can still report on a deleted image.
+    const older = rollOuts.filter(
+      (each) => Date.parse(each.start_time) < (projectOf(each)?.createdMs ?? 0),
+    );
+    const exist = await withSnapshot(context.store, (reader) =>
+      Promise.all(older.map((each) => hasImage(reader, each))),
+    );
+    const former = new Set(older.filter((_, index) => !exist[index]));
     return {
       seesSupernodes: false,
       visibleNodes(rollOut) {
         const { repository } = rollOut;
-        const name = projectNameOf(rollOut);
-        const project = name === null ? undefined : projects.get(name);
-        // An older roll-out is of a deleted project that had the same name.
-        if (project === undefined || Date.parse(rollOut.update_time) < project.createdMs)
-          return null;
+        const project = projectOf(rollOut);
+        if (project === undefined || former.has(rollOut)) return null;
         if ((onlyRepositoryOf(identity) ?? repository) !== repository) return null;
         const subject = subjectOf(project.name);
         if (mayUseRepository(subject, project, "push", repository)) return "pulled";
@@ -69,4 +81,10 @@ function findViewerByPermissions(isOwnName: (registry: string) => boolean): Find
       },
     };
   };
+}
+
+async function hasImage(reader: Reader, { repository, tag, digest }: ApiRollOut): Promise<boolean> {
+  const [name, reference] = [parseRepositoryName(repository), parseReference(tag ?? digest)];
+  if (!name.ok || !reference.ok) return false;
+  return (await statManifest(reader, name.value, reference.value))?.digest === digest;
 }

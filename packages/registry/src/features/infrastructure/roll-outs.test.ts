@@ -12,12 +12,14 @@ import {
   makeRobot,
   withRegistry,
 } from "../../management/testing/matrix-world.ts";
+import { testImage } from "../../meta/testing/meta-world.ts";
 import type { ApiRollOut, ApiRollOutNode } from "../../schema/index.ts";
 import type { RollOutSource } from "./roll-out-source.ts";
 import type { Infrastructure } from "./sources.ts";
 
 const own = "registry.example";
 const future = "2999-01-01T00:00:00.000Z";
+const past = "1969-01-01T00:00:00.000Z";
 const node: ApiRollOutNode = { id: "1f", name: "secret-host", connected: true, state: "done" };
 const progress = { start_time: future, step_seconds: 1, done: [], pulling: [], failed: [] };
 const detailOf = (listed: ApiRollOut) => ({
@@ -71,7 +73,7 @@ async function get(world: MatrixWorld, path: string, login: string | null = admi
 const mixed = [
   rollOut("app", "team/app"),
   rollOut("foreign", "team/app", { registry: "other.example" }),
-  rollOut("former", "team/app", { update_time: "1969-01-01T00:00:00.000Z" }),
+  rollOut("former", "team/app", { start_time: past }),
   rollOut("gone", "gone/app"),
   rollOut("hidden", "team/hidden"),
   rollOut("plain", "team"),
@@ -81,7 +83,7 @@ const mixed = [
 test("a caller sees only the roll-outs of this registry's repositories that it may read", () =>
   withRegistry(async (world) => {
     const callers = [
-      [admin, "app foreign former gone hidden plain public"],
+      [admin, "app foreign gone hidden plain public former"],
       [(await world.addUser("outsider")).authorization, "public"],
       [(await world.addUser("guest", "guest")).authorization, "app hidden public"],
       [await makeLimitedUser(world, ["app"]), "app public"],
@@ -108,6 +110,17 @@ test("a caller sees only the roll-outs of this registry's repositories that it m
     equal((await get(world, "/roll-outs?digest=sha256:index")).json.length, mixed.length);
     deepEqual((await get(world, "/roll-outs?digest=sha256:app")).json, [mixed[0]]);
   }, sourcesOf(mixed)));
+
+test("a roll-out that is older than its project is shown only if the project has that image", () => {
+  const { digest } = testImage("one");
+  const older = ["v1", "v2"].map((tag) =>
+    rollOut(tag, "team/app", { tag, digest, start_time: past }),
+  );
+  return withRegistry(async (world) => {
+    const guest = (await world.addUser("guest", "guest")).authorization;
+    deepEqual((await get(world, "/roll-outs", guest)).json, [older[0]]);
+  }, sourcesOf(older));
+});
 
 test("the names of nodes need the permission to push, and idle nodes are for administrators", () =>
   withRegistry(async (world) => {
