@@ -3,9 +3,11 @@
 
 import { createHash } from "node:crypto";
 import { type Env, err, errorMessage, ok, type Result } from "@sampan/env";
+import { waitAtMost } from "@sampan/env/async";
 import { tryParseJsonObject } from "@sampan/env/parse";
 import type { ApiNodeManagement, ApiSwarmControl } from "../../schema/index.ts";
 import type { RemoteSupernodes } from "../infrastructure/sources.ts";
+import { graceMs } from "../infrastructure/supernode-reads.ts";
 
 /** The server supplies it. */
 export interface JobPorts {
@@ -45,7 +47,6 @@ export interface Supernodes {
   survey(): Promise<Surveyed[]>;
 }
 
-/** A hung supernode delays an action by this long. */
 const readMsMax = 4_000;
 const changeMsMax = 10_000;
 
@@ -81,13 +82,29 @@ export function createSupernodes(env: Env, { remote, builtIn }: JobPorts): Super
     return [...(first ? [first] : []), ...(others ?? [])];
   };
 
-  return {
-    ports,
-    async survey() {
-      const nodesOf = ({ state }: Surveyed): number => state?.connected_nodes ?? 0;
-      return (await Promise.all(ports().map(surveyOne))).sort((a, b) => nodesOf(b) - nodesOf(a));
-    },
-  };
+  return { ports, survey: () => surveyAll(env, ports()) };
+}
+
+/**
+ * Once a supernode that allows every action has responded, the others get `graceMs`. One that is later is
+ * left out, and gets an eviction or a removal from the others.
+ */
+export async function surveyAll(env: Env, ports: readonly JobPort[]): Promise<Surveyed[]> {
+  const answers = new Map<JobPort, Surveyed>();
+  const asking = ports.map(async (port) => {
+    const answer = await surveyOne(port);
+    answers.set(port, answer);
+    return answer;
+  });
+  const all = Promise.all(asking);
+  const enough = asking.map(async (answer) => ((await answer).access === "all" ? null : all));
+  await Promise.race([all, ...enough]);
+  await waitAtMost(env, graceMs, all);
+  const late = { access: "none", reason: "it has not responded yet" } as const;
+  const nodesOf = ({ state }: Surveyed): number => state?.connected_nodes ?? 0;
+  return ports
+    .map((port) => answers.get(port) ?? { port, name: port.name, ...late })
+    .sort((a, b) => nodesOf(b) - nodesOf(a));
 }
 
 async function surveyOne(port: JobPort): Promise<Surveyed> {
