@@ -225,6 +225,7 @@ const expectations: Readonly<Record<string, (manifests: readonly Manifest[]) => 
     );
     const mounted = fieldsNamed<string>("secretName", manifests);
     assert.equal(mounted.filter((name) => name === "sampan-preheat").length, 2);
+    assert.ok(fieldsNamed<string>("name", manifests).includes("SAMPAN_PREHEAT_MANAGES_NODES"));
     assert.ok(!fieldsNamed<string[]>("args", manifests).flat().includes("--prune"));
     assert.ok(manifests.every(({ kind }) => kind !== "PersistentVolumeClaim"));
   },

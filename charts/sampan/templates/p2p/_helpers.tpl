@@ -6,10 +6,11 @@
 {{/*
 The Secret with the token of the supernodes' preheat port, from which the registry reads their status.
 Returns nothing if there is no registry, or if the user's settings configure that port.
+`preheatManagesNodes` only adds rights to the token, so it also applies to the chart's port.
 */}}
 {{- define "sampan.p2p.preheatSecret" -}}
 {{- $names := keys (.Values.p2p.settings | default dict) (.Values.p2p.supernode.settings | default dict) (.Values.registry.settings | default dict) }}
-{{- $isCustom := regexMatch "preheat|supernodeUrls" (join " " $names) }}
+{{- $isCustom := regexMatch "preheat|supernodeUrls" (without $names "preheatManagesNodes" | join " ") }}
 {{- if and .Values.p2p.enabled .Values.registry.enabled (not $isCustom) }}
   {{- .Values.p2p.preheatSecret | default (include "sampan.name" (list . "preheat")) }}
 {{- else if .Values.p2p.preheatSecret }}

@@ -10,7 +10,7 @@ blobs:
   type: s3
   s3: {bucket: images, accessKey: id, secretKey: secret}
 kv: {enabled: true}
-p2p: {enabled: true, agent: {contentStore: /var/lib/containerd/io.containerd.content.v1.content, runtimeSocket: /run/containerd/containerd.sock}}
+p2p: {enabled: true, supernode: {settings: {preheatManagesNodes: true}}, agent: {contentStore: /var/lib/containerd/io.containerd.content.v1.content, runtimeSocket: /run/containerd/containerd.sock}}
 outbound:
   caBundle: {configMap: my-cas}
   httpsProxy: http://proxy.example.com:3128
