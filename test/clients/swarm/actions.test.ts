@@ -125,7 +125,13 @@ test("an administrator operates the swarm as far as its supernodes allow", async
   const downloads = async () => Math.floor(receivedBytes(await agent.status()) / layerBytes);
   equal((await runJob("preheats", app)).nodes.succeeded, 1);
   equal(await downloads(), 1);
+  const nodesWithImage = (count: number) =>
+    waitFor(`${count} nodes with the image`, async () => {
+      return (await call("GET /p2p/roll-outs")).json[0]?.counts.done === count;
+    });
+  await nodesWithImage(1);
   const removal = await runJob("cache-removals", app);
+  await nodesWithImage(0);
   deepEqual([removal.state, removal.nodes.succeeded], ["succeeded", 3]);
   const cached = await sampan([
     "supernode",
