@@ -20,16 +20,17 @@ export function Dialog({ title, size, onClose, children }: DialogProps): ReactNo
   const [opener] = useState(() => document.activeElement as HTMLElement | null);
   useEffect(() => () => opener?.focus(), [opener]);
   return (
-    <Modal
-      opened
-      title={title}
-      size={size}
-      onClose={onClose}
-      closeOnClickOutside={false}
-      closeButtonProps={{ "aria-label": t("close") }}
-    >
-      {children}
-    </Modal>
+    <Modal.Root opened size={size} onClose={onClose} closeOnClickOutside={false}>
+      <Modal.Overlay />
+      <Modal.Content>
+        {/* Without a role, this <header> would be a second banner beside the page's. */}
+        <Modal.Header role="none">
+          <Modal.Title>{title}</Modal.Title>
+          <Modal.CloseButton aria-label={t("close")} />
+        </Modal.Header>
+        <Modal.Body>{children}</Modal.Body>
+      </Modal.Content>
+    </Modal.Root>
   );
 }
 
