@@ -3,6 +3,7 @@
 import { ok } from "node:assert/strict";
 import type { ApiBackupStatus } from "@sampan/registry/schema";
 import { waitFor } from "../../harness/wait.ts";
+import { audit } from "./axe.ts";
 import {
   artifactPage,
   button,
@@ -16,7 +17,8 @@ import {
 export const actionsFlow: TabCheck = {
   name: "preheats, empties caches, evicts, invites, backs up and scrubs",
   user: "admin",
-  async run({ page }, { site }) {
+  async run(tab, { site }) {
+    const { page } = tab;
     await page.goto(await artifactPage(site, "library/weights", "1.0"));
     await page
       .getByRole("button", { name: /^Actions for / })
@@ -42,6 +44,7 @@ export const actionsFlow: TabCheck = {
     const command = await dialog.getByText(/^sampan agent join /).textContent();
     const token = command?.split(" ").at(-1) ?? "";
     ok(token.length > 20);
+    await audit(tab);
     await submit(dialog, "Close");
 
     await submit(await openDialog(page, "Evict west-1"), "Evict");

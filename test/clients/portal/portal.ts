@@ -20,6 +20,7 @@ import { rollOutFlow } from "./roll-out-flow.ts";
 import { routingFlow } from "./routing-flow.ts";
 import { selectorFlow } from "./selector-flow.ts";
 import { shellFlow } from "./shell-flow.ts";
+import { storeFlow } from "./store-flow.ts";
 import { tours } from "./tour.ts";
 import { undoFlows } from "./undo-flows.ts";
 import { advisoryWithMarkup, untrustedText } from "./untrusted-text.ts";
@@ -58,10 +59,12 @@ async function prepare({ folder, atEnd, isShortRun = false }: Bench): Promise<re
     modelFlow,
     ...operationFlows,
     healthFlow,
+    // It evicts the node west-1, which earlier flows need.
     actionsFlow,
   ];
   return [
     ...checks.map((check) => inNewTab({ ...demo, browser }, check)),
     rollOutFlow(browser, folder),
+    storeFlow(browser, folder, isShortRun),
   ];
 }

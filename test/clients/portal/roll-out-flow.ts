@@ -3,9 +3,8 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { randomBytes, randomUUID } from "node:crypto";
 import { once } from "node:events";
-import { mkdir, readFile, writeFile } from "node:fs/promises";
+import { mkdir, writeFile } from "node:fs/promises";
 import { createServer, request } from "node:http";
-import { createRequire } from "node:module";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { pipeline } from "node:stream";
@@ -18,6 +17,7 @@ import type { Browser } from "playwright-core";
 import type { Check, Workspace } from "../client.ts";
 import { freeEndpoint } from "../registry/registry-under-test.ts";
 import { end, sampan, startSupernode } from "../swarm/cluster.ts";
+import { audit } from "./axe.ts";
 import type { Tab } from "./browser.ts";
 import { pullThrough, startAgents } from "./demo/agents.ts";
 import { password, startDemoSite } from "./demo/site.ts";
@@ -31,7 +31,6 @@ const slowBytesPerSecond = 64 * 1024;
 const slowName = "<b>slow</b>";
 /** At so low a limit, the agent gives up on its peers after some time. A busy machine may show only that. */
 const slowReason = /Its link is slow or limited|It reads from the origin/;
-const axeFile = createRequire(import.meta.url).resolve("axe-core/axe.min.js");
 
 type Swarm = Awaited<ReturnType<typeof startSwarm>>;
 
@@ -101,21 +100,13 @@ async function follow(
   ok(sentBytes <= finalBytes && finalBytes <= origin.blobBytes, `the page has ${finalBytes} bytes`);
   const lone = ["swarm", "roll-outs", "--json", "--admin", supernode.adminListen];
   const [listed]: ApiRollOut[] = JSON.parse(await sampan(lone));
-  const view = await site.api.read<ApiRollOutView>(`/p2p/roll-outs/${listed?.id}`);
+  const id = page.url().split("/").at(-1);
+  const view = await site.api.read<ApiRollOutView>(`/p2p/roll-outs/${id}`);
   deepEqual([listed?.counts, listed?.bytes], [view.counts, view.bytes]);
 
   await page.goto(`${await artifactPage(site, repository, "v2")}?tab=nodes`);
   await tableRow(page, slowName).filter({ hasText: "Done" }).waitFor();
   await audit(tab);
-}
-
-async function audit({ page, settle }: Tab): Promise<void> {
-  await settle();
-  if (await page.evaluate("typeof axe === 'undefined'"))
-    await page.evaluate(await readFile(axeFile, "utf8"));
-  const found = await page.evaluate<string[]>(`axe.run({ resultTypes: ["violations"] })
-    .then(({ violations }) => violations.map(({ id, nodes: [node] }) => id + " in " + node.html))`);
-  deepEqual(found, [], found.join("\n"));
 }
 
 async function startSwarm({ folder, atEnd }: Workspace) {
@@ -168,7 +159,9 @@ async function startOrigin(registry: string, atEnd: Workspace["atEnd"]) {
     forwarded.on("error", () => outgoing.destroy());
     forwarded.on("response", (response) => {
       const { statusCode = 502 } = response;
-      const body = url.includes("/blobs/") && statusCode < 300 ? meter(response) : response;
+      // The page leaves out the single byte with which a node checks its access to a blob.
+      const isBlob = url.includes("/blobs/") && statusCode < 300 && headers.range !== "bytes=0-0";
+      const body = isBlob ? meter(response) : response;
       pipeline(body, outgoing.writeHead(statusCode, response.headers), () => forwarded.destroy());
     });
     incoming.pipe(forwarded);

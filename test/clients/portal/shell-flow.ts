@@ -1,23 +1,20 @@
 // Checks the menu on a laptop's screen, the overview, and the consoles of a supernode and a store.
 
 import { deepEqual, equal, ok } from "node:assert/strict";
-import { readFile } from "node:fs/promises";
-import { createRequire } from "node:module";
 import { join } from "node:path";
 import { freeAddress } from "@sampan/env/testing/ports";
 import type { Browser } from "playwright-core";
 import { startDaemon } from "../../harness/command.ts";
 import { returns200 } from "../../harness/probes.ts";
 import { sampanProgram } from "../registry/registry-under-test.ts";
+import { audit } from "./axe.ts";
 import { openTab, type Tab } from "./browser.ts";
 import type { Demo } from "./demo/demo.ts";
 import { withDemoFolder } from "./demo/with-demo.ts";
 import { button, heading, link, type TabCheck } from "./fixture.ts";
 
 const viewport = { width: 1366, height: 768 };
-const groups = ["Registry", "P2P network", "Users and access", "System"];
-const runAxe = `axe.run({ resultTypes: ["violations"] }).then(({ violations }) =>
-  violations.map(({ id, nodes: [node] }) => id + " in " + node.html.slice(0, 200)))`;
+const groups = ["Registry", "P2P network", "Access", "System"];
 
 export const shellFlow: TabCheck<Pick<Demo, "site">> = {
   name: "shows all three parts in the menu and the overview, and a supernode's and a store's own pages",
@@ -31,14 +28,6 @@ export const shellFlow: TabCheck<Pick<Demo, "site">> = {
     await checkConsoles(browser);
   },
 };
-
-async function audit({ page, settle }: Tab): Promise<void> {
-  await settle();
-  const axeFile = createRequire(import.meta.url).resolve("axe-core/axe.min.js");
-  if (!(await page.evaluate("'axe' in globalThis")))
-    await page.evaluate(await readFile(axeFile, "utf8"));
-  deepEqual(await page.evaluate(runAxe), [], page.url());
-}
 
 async function checkOverview(tab: Tab): Promise<void> {
   const { page } = tab;

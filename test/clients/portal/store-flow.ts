@@ -1,8 +1,7 @@
 // Finds a hot key range on three real stores, in the registry's portal and in PD's console, and drains a store.
 
 import { deepEqual, doesNotMatch, equal, match, ok } from "node:assert/strict";
-import { mkdir, readFile } from "node:fs/promises";
-import { createRequire } from "node:module";
+import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import type { ApiEvent, ApiKvHeatMap, ApiKvStore } from "@sampan/registry/schema";
 import type { Browser, Locator, Page } from "playwright-core";
@@ -10,6 +9,7 @@ import { run } from "../../harness/command.ts";
 import { waitFor } from "../../harness/wait.ts";
 import type { Check } from "../client.ts";
 import { freeEndpoint, sampanProgram } from "../registry/registry-under-test.ts";
+import { audit } from "./axe.ts";
 import { type Tab, waitInPage } from "./browser.ts";
 import { type DemoSite, startDemoSite } from "./demo/site.ts";
 import {
@@ -26,9 +26,11 @@ const markupKey = `${hotRange}"><img src=x> it's $HOME`;
 /** On a busy machine a read may miss its deadline. The page then repeats it. */
 const slowReads = /\/system\/(kv|history)/;
 
-export function storeFlow(browser: Browser, parent: string): Check {
+/** A short run ends once it has found the range. */
+export function storeFlow(browser: Browser, parent: string, isShortRun: boolean): Check {
+  const name = "finds a hot key range on three stores, also in PD's console";
   return {
-    name: "finds a hot key range on three stores, also in PD's console, and drains a store",
+    name: isShortRun ? name : `${name}, and drains a store`,
     async run() {
       const stops: (() => Promise<void>)[] = [];
       const inTab = (site: DemoSite, user: string | null, body: (tab: Tab) => Promise<void>) =>
@@ -37,24 +39,22 @@ export function storeFlow(browser: Browser, parent: string): Check {
         const folder = join(parent, "store-flow");
         await mkdir(folder);
         const cluster = await startStoreCluster(join(folder, "kv"), (stop) => stops.push(stop));
+        // The stores report their traffic every 10 s, so it begins before the registry starts.
+        await sampan(`kv region split --pd ${cluster.pd} --keyspace shop --txn "$KEY"`);
+        const traffic = await startTraffic(cluster);
+        stops.push(traffic.stop);
         const environment = { SAMPAN_STORE: cluster.registryStore };
         const endpoint = { ...(await freeEndpoint()), environment };
         const site = await startDemoSite(join(folder, "registry"), endpoint);
         stops.push(site.stop);
-        await sampan(`kv region split --pd ${cluster.pd} --keyspace shop --txn "$KEY"`);
-        const traffic = await startTraffic(cluster);
-        stops.push(traffic.stop);
         let region = "";
         await inTab(site, "admin", async (tab) => {
           region = await findHotRange(tab);
           await traffic.stop();
+          if (isShortRun) return;
           await checkCommands(tab.page, cluster);
           await drainAndUndo(tab, site);
-          await link(tab.page, "Restore times").click();
-          await tab.page.getByText("This cluster has reported no backup").waitFor();
-          await sampan(`kv backup '${join(folder, "backups")}' --pd ${cluster.pd}`);
-          await command(tab.page, /^sampan kv restore '.*backups' .*--pd NEW_PD$/).waitFor();
-          await audit(tab);
+          await checkRestoreTimes(tab, cluster, join(folder, "backups"));
         });
         await inTab({ ...site, url: cluster.consoleUrl }, null, (tab) => checkConsole(tab, region));
       } finally {
@@ -97,7 +97,7 @@ async function findHotRange(tab: Tab): Promise<string> {
     return (await page.getByRole("tooltip").getByText(/^orders\/"></).count()) === 1;
   });
   equal(await page.getByRole("main").locator("img").count(), 0);
-  await audit(tab);
+  await auditWithPhone(tab);
 
   await page.getByRole("radiogroup", { name: "Figure" }).getByText("Reads").click();
   await page.waitForURL(/figure=reads/);
@@ -151,7 +151,7 @@ async function drainAndUndo(tab: Tab, { api }: DemoSite): Promise<void> {
   await rows.getByText("Being removed").waitFor();
   // Three stores cannot do without one of them, so the removal cannot finish before it is cancelled.
   await tableRow(page, "Regions leaving").getByText("Waiting for 1 more store").waitFor();
-  await audit(tab);
+  await auditWithPhone(tab);
 
   await choose("Cancel the removal");
   await rows.getByText("Up", { exact: true }).waitFor();
@@ -161,6 +161,15 @@ async function drainAndUndo(tab: Tab, { api }: DemoSite): Promise<void> {
     const entries = await api.read<ApiEvent[]>(`/auditlog-exts?q=resource=~kv/stores/${id}/`);
     return entries.filter(({ username }) => username === "admin").length === 4;
   });
+}
+
+async function checkRestoreTimes(tab: Tab, { pd }: StoreCluster, backups: string): Promise<void> {
+  const { page } = tab;
+  await link(page, "Restore times").click();
+  await page.getByText("This cluster has reported no backup").waitFor();
+  await sampan(`kv backup '${backups}' --pd ${pd}`);
+  await command(page, /^sampan kv restore '.*backups' .*--pd NEW_PD$/).waitFor();
+  await auditWithPhone(tab);
 }
 
 async function checkConsole(tab: Tab, region: string): Promise<void> {
@@ -179,19 +188,13 @@ async function checkConsole(tab: Tab, region: string): Promise<void> {
   const text = await textOf(page.getByRole("main"));
   doesNotMatch(text, /orders|shop/);
   match(text, /shows regions instead of keys/);
-  await audit(tab);
+  await auditWithPhone(tab);
 }
 
-/** Fails on any finding of axe-core, whatever its impact, and if the page is wider than a phone. */
-async function audit({ page, settle }: Tab): Promise<void> {
-  if (await page.evaluate("typeof axe === 'undefined'")) {
-    const file = createRequire(import.meta.url).resolve("axe-core/axe.min.js");
-    await page.evaluate(await readFile(file, "utf8"));
-  }
-  await settle();
-  const findings = await page.evaluate<string[]>(`axe.run("main", { resultTypes: ["violations"] })
-    .then(({ violations }) => violations.map(({ id, nodes }) => id + " in " + nodes[0].html))`);
-  deepEqual(findings, [], findings.join("\n"));
+/** Also fails if the page cannot shrink to a phone's width. */
+async function auditWithPhone(tab: Tab): Promise<void> {
+  const { page } = tab;
+  await audit(tab);
   await page.setViewportSize({ width: 375, height: 720 });
   await waitInPage(page, "document.documentElement.scrollWidth <= innerWidth");
   await page.setViewportSize({ width: 1280, height: 800 });

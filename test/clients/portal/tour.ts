@@ -1,10 +1,10 @@
 // Visits every page of the portal. None may have a serious axe finding or overflow a phone's screen.
+// Those that are listed for both colour schemes may have no finding at all.
 
 import { deepEqual } from "node:assert/strict";
-import { readFile } from "node:fs/promises";
-import { createRequire } from "node:module";
 import type { ApiReplicationExecution } from "@sampan/registry/schema";
 import type { Page } from "playwright-core";
+import { findViolations } from "./axe.ts";
 import { type Tab, waitInPage } from "./browser.ts";
 import type { DemoSite } from "./demo/site.ts";
 import { artifactPage, type TabCheck } from "./fixture.ts";
@@ -15,10 +15,6 @@ type Stop = readonly [path: string, shows: string, schemes?: "light and dark"];
 const both = "light and dark";
 const desktop = { width: 1280, height: 800 };
 const phone = { width: 375, height: 720 };
-
-const runAxe = `axe.run({ resultTypes: ["violations"] }).then(({ violations }) => violations
-  .filter(({ impact }) => impact === "serious" || impact === "critical")
-  .map(({ id, nodes: [node] }) => id + " in " + node.html.slice(0, 200) + " " + node.failureSummary))`;
 
 // Resolves after two frames, when the page has reacted to a new size or colour scheme.
 const nextFrames =
@@ -139,11 +135,11 @@ async function administrationStops({ api }: DemoSite): Promise<Stop[]> {
 async function tour(tab: Tab, stops: readonly Stop[], isShortRun = false): Promise<void> {
   const { page } = tab;
   const findings: string[] = [];
-  const axeFile = createRequire(import.meta.url).resolve("axe-core/axe.min.js");
-  const audit = async (path: string, scheme: "light" | "dark") => {
-    await tab.settle();
-    const violations = await page.evaluate<string[]>(runAxe);
-    findings.push(...violations.map((violation) => `${path} (${scheme}): ${violation}`));
+  const audit = async ([path, , schemes]: Stop, scheme: "light" | "dark") => {
+    for (const { impact, text } of await findViolations(tab)) {
+      const counts = schemes === both || impact === "serious" || impact === "critical";
+      if (counts) findings.push(`${path} (${scheme}): ${text}`);
+    }
   };
   const useScheme = async (colorScheme: "light" | "dark") => {
     await page.emulateMedia({ colorScheme });
@@ -154,10 +150,10 @@ async function tour(tab: Tab, stops: readonly Stop[], isShortRun = false): Promi
     await page.evaluate(nextFrames);
   };
 
-  for (const [index, [path, shows, schemes]] of stops.entries()) {
+  for (const [index, stop] of stops.entries()) {
+    const [path, shows, schemes] = stop;
     if (index === 0) {
       await page.goto(path);
-      await page.evaluate(await readFile(axeFile, "utf8"));
     } else {
       // The detour ensures that nothing of the previous page is mistaken for this one.
       await navigate(page, "/nowhere");
@@ -167,10 +163,10 @@ async function tour(tab: Tab, stops: readonly Stop[], isShortRun = false): Promi
     await page.getByRole("main").getByText(shows).filter({ visible: true }).first().waitFor();
     await tab.settle();
     if (isShortRun && schemes !== both) continue;
-    await audit(path, "light");
+    await audit(stop, "light");
     if (schemes === both) {
       await useScheme("dark");
-      await audit(path, "dark");
+      await audit(stop, "dark");
       await useScheme("light");
     }
 

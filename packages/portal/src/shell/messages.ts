@@ -9,7 +9,7 @@ export const { useText } = defineMessages(
     overview: "Overview",
     registryGroup: "Registry",
     swarmGroup: "P2P network",
-    accessGroup: "Users and access",
+    accessGroup: "Access",
     systemGroup: "System",
     rollOuts: "Roll-outs",
     console: "Read-only",
