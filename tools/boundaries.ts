@@ -255,6 +255,7 @@ export const areas: readonly Area[] = [
       "packages/kv/src/engine",
       "packages/kv/src/proto",
       "packages/kv/src/multiraft",
+      "packages/kv/src/health/activity-replies.ts",
       "packages/kv/src/recovery/coordinator.ts",
       "packages/kv/src/recovery/recovery-api.ts",
       "packages/kv/src/rpc",
@@ -339,6 +340,12 @@ export const areas: readonly Area[] = [
     ],
     types: ["packages/backup", "packages/kv/src/store/feed/change-feed.ts"],
     why: "a backup and a restore use only what any client may request",
+  },
+  {
+    path: "packages/kv/src/backup/summary.ts",
+    values: ["packages/backup", "packages/kv/src/client", "packages/kv/src/core", "packages/env"],
+    types: ["packages/kv/src/backup"],
+    why: "it tells PD, as any client may, what a backup destination holds",
   },
   {
     path: "packages/kv/src/recovery",

@@ -5,6 +5,8 @@
 export const summaryPrefix = "/sampan/backup-summaries/";
 /** A backup deletes the oldest records beyond this many. */
 export const summariesMax = 20;
+/** A continuous backup that is silent for longer has stopped, because a running one reports every minute. */
+export const backupSilentMsMax = 5 * 60_000;
 /** Of the ranges and of the full backups, a record has only this many of the newest. */
 const itemsMax = 50;
 const destinationCharsMax = 2_048;
@@ -32,7 +34,7 @@ export function decodeSummary(value: Uint8Array): BackupSummary | null {
   try {
     const summary = bounded(JSON.parse(Buffer.from(value).toString()));
     const { destination, fullBackupsMs, listedMs, ranges } = summary;
-    const times = [listedMs, ...fullBackupsMs, ...ranges.flatMap(([from, to]) => [from, to])];
+    const times = [listedMs, ...fullBackupsMs, ...ranges.flat()];
     const isTime = (ms: number) => Number.isFinite(ms) && Math.abs(ms) <= timeMsMax;
     const isValid = typeof destination === "string" && Array.isArray(fullBackupsMs);
     return isValid && times.every(isTime) ? summary : null;

@@ -2,13 +2,12 @@
 // one finding.
 
 import { type Problem, roughDuration, shellWord } from "@sampan/env/health";
+import { backupSilentMsMax } from "../core/backup-summary.ts";
 import type { ClusterState, LogBackupState } from "./cluster-state.ts";
 import { type ClusterCheck, command, stateCheck } from "./state-check.ts";
 
 const lagMsMax = 10 * 60_000;
 const failingLagMsMax = 60_000;
-/** A running continuous backup reports every minute. */
-export const silentMsMax = 5 * 60_000;
 const emptyRestoreDays = 30;
 
 type Condition = "broken" | "stopped" | "behind";
@@ -130,7 +129,7 @@ function findIn(
 function conditionOf(backup: LogBackupState): Condition | null {
   const { error, isCollected, isPaused, kind, lagMs, silentMs } = backup;
   if (isCollected) return "broken";
-  if (isPaused || (silentMs ?? 0) > silentMsMax) return "stopped";
+  if (isPaused || (silentMs ?? 0) > backupSilentMsMax) return "stopped";
   // The log of a continuous backup stays current while its full backups fail.
   if (error !== null && (kind === "continuous" || lagMs > failingLagMsMax)) return "behind";
   return lagMs > lagMsMax ? "behind" : null;

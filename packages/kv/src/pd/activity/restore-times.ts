@@ -1,14 +1,18 @@
 // The times that the cluster's backups can restore, from the summaries that they leave in PD and the
 // checkpoints of their logs.
 
-import { decodeSummary, summariesMax, summaryPrefix } from "../../core/backup-summary.ts";
+import {
+  backupSilentMsMax,
+  decodeSummary,
+  summariesMax,
+  summaryPrefix,
+} from "../../core/backup-summary.ts";
 import type {
   BackupLog,
   RestorableBackup,
   RestoreTimesReply,
 } from "../../health/activity-replies.ts";
 import type { LogBackupState } from "../../health/cluster-state.ts";
-import { silentMsMax } from "../../health/log-backup.health.ts";
 import { type LogBackupDeps, logBackupStates } from "../health/log-backups.ts";
 
 const timeOf = (ms: number): string => new Date(ms).toISOString();
@@ -60,7 +64,7 @@ function describeLog(log: LogBackupState): BackupLog {
 
 function stateOf({ error, isCollected, isPaused, silentMs }: LogBackupState): BackupLog["state"] {
   if (isCollected) return "broken";
-  if ((silentMs ?? 0) > silentMsMax) return "stopped";
+  if ((silentMs ?? 0) > backupSilentMsMax) return "stopped";
   if (error !== null) return "failing";
   return isPaused ? "paused" : "running";
 }

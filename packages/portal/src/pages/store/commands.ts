@@ -46,7 +46,7 @@ export function backupCommand(pdUrl: string): string {
   return `sampan kv backup DESTINATION --continuous --pd ${quoted(addressOf(pdUrl))}`;
 }
 
-/** Restores the latest time if `timeMs` is null. The target is never filled in, since it is another cluster. */
+/** Restores the latest time if `timeMs` is null. The target is another cluster, so it is left open. */
 export function restoreCommand({ kind, name, ranges }: ApiKvBackup, timeMs: number | null): string {
   const time = timeMs === null ? null : new Date(timeMs).toISOString();
   if (kind === "br") {

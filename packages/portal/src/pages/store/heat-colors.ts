@@ -1,4 +1,4 @@
-// The heat map's colour scales. Lightness changes steadily along each, so they also read without colour vision.
+// The heat map's colour scales. Lightness changes steadily along each, for colour-blind readers.
 
 export type Scheme = "light" | "dark";
 

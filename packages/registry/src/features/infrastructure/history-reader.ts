@@ -1,6 +1,6 @@
 // Reads the history of a part from its source, and that of the swarm from remote supernodes too.
 
-import { type Env, ok } from "@sampan/env";
+import { type Env, ok, type Result } from "@sampan/env";
 import { emptyView, spans } from "@sampan/env/history";
 import {
   type ApiHistory,
@@ -8,17 +8,21 @@ import {
   type HistoryPart,
   type HistorySpan,
 } from "../../schema/index.ts";
-import type { HistoryDeps } from "./history.api.ts";
 import { sumHistories } from "./history.core.ts";
 import type { HistorySource } from "./history-source.ts";
 import { cacheReports, type ReadReport } from "./report-cache.ts";
+
+export type ReadHistory = (
+  part: HistoryPart,
+  span: HistorySpan,
+) => Promise<Result<ApiHistory, string>>;
 import type { Infrastructure } from "./sources.ts";
 import { createGather } from "./supernode-reads.ts";
 
 export function createHistoryReader(
   env: Env,
   sources: Pick<Infrastructure, "history" | "remoteSupernodes">,
-): HistoryDeps["readHistory"] {
+): ReadHistory {
   const remote = sources.remoteSupernodes;
   const none: HistorySource = async (span) => formatHistory(emptyView(span, env.clock.now()));
 

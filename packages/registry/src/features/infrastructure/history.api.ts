@@ -1,22 +1,12 @@
 // The recent history of a part, for the portal's charts. Harbor does not have this endpoint.
 
-import type { Result } from "@sampan/env";
 import { failed } from "../../management/failure.ts";
 import { reply, route } from "../../management/route.ts";
-import {
-  type ApiHistory,
-  type HistoryPart,
-  type HistorySpan,
-  historyParts,
-  historySchema,
-  historySpans,
-} from "../../schema/index.ts";
+import { historyParts, historySchema, historySpans } from "../../schema/index.ts";
+import type { ReadHistory } from "./history-reader.ts";
 
 export interface HistoryDeps {
-  readonly readHistory: (
-    part: HistoryPart,
-    span: HistorySpan,
-  ) => Promise<Result<ApiHistory, string>>;
+  readonly readHistory: ReadHistory;
 }
 
 const params = {
