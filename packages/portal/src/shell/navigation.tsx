@@ -119,9 +119,10 @@ const groups: readonly Group[] = [
 
 const allItems = [...topItems, ...groups.flatMap(({ items }) => items)];
 
-/** Returns the path of the item that the page is at or below. The overview has no pages below it. */
+/** Returns the path of the item that the page is at or below. Only the history is below the overview. */
 function currentPath(pathname: string): string | undefined {
   const page = pathname.replace(/\/$/, "");
+  if (page === "/admin/history") return "/admin";
   return allItems
     .map(([, to]) => to)
     .find((to) => page === to || (to !== "/admin" && page.startsWith(`${to}/`)));

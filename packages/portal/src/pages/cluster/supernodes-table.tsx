@@ -3,6 +3,7 @@
 import { Badge, Text } from "@mantine/core";
 import type { ApiSupernodeState } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
+import { consolePart } from "../../api/console.ts";
 import { type Column, LocalTable } from "../../components/data-table.tsx";
 import { Section } from "../../components/page.tsx";
 import { Time, useFormats } from "../../components/values.tsx";
@@ -31,7 +32,7 @@ export function SupernodesTable({
             {status?.address ?? url}
           </Text>
           <Text size="xs" c="dimmed">
-            {error ?? url ?? t("builtIn")}
+            {error ?? url ?? (consolePart === null && t("builtIn"))}
           </Text>
         </div>
       ),

@@ -7,10 +7,11 @@ import { useFormats } from "../../components/values.tsx";
 import { percent, totalBytes } from "./figures.ts";
 import { useText } from "./messages.ts";
 
+/** The hues are those of the same series in the history. */
 const parts = [
   ["from_peers", "var(--mantine-color-sea-5)"],
-  ["from_supernode", "var(--mantine-color-yellow-6)"],
-  ["from_source", "var(--mantine-color-orange-8)"],
+  ["from_supernode", "var(--mantine-color-orange-6)"],
+  ["from_source", "var(--mantine-color-violet-5)"],
 ] as const;
 
 interface TrafficProps {

@@ -67,7 +67,7 @@ export const { useText } = defineMessages(
     supernodesDown: "{{total}} 个超级节点中有 {{down}} 个无法读取。",
     connectedNodes: "在线节点",
     activeDownloads: "进行中的下载",
-    fromPeers: "来自其他节点",
+    fromPeers: "来自对等节点",
     nodes: "节点与流量",
     rollOuts: "分发进度",
     storesUp: "在线存储节点",

@@ -93,5 +93,6 @@ export function CountsLegend({ rollOut }: RollOutProps): ReactNode {
 }
 
 function colorOf(state: RollOutNodeState): string {
+  if (state === "not-pulled") return "var(--mantine-color-default-border)";
   return `var(--mantine-color-${stateColors[state]}-${state === "done" || state === "failed" ? 8 : 3})`;
 }

@@ -78,7 +78,7 @@ export const { useText, text } = defineMessages(
     site: "Site",
     noSite: "No zone label",
     sitesDescription:
-      "A site is the stores that have one zone label. Data and regions count every replica.",
+      "Stores with the same zone label form a site. Data and regions count every replica.",
     showStores: "Show only this site's stores",
     onlySite: "Site: {{site}}",
     notUpCount: "{{value}} not up",
@@ -135,7 +135,7 @@ export const { useText, text } = defineMessages(
   },
   {
     storeTitle: "键值存储",
-    storeDescription: "保存仓库的元数据：项目、标签、用户和任务。镜像层单独存储。",
+    storeDescription: "保存仓库的元数据：项目、Tag、用户和任务。镜像层单独存储。",
     embedded: "内嵌",
     cluster: "集群",
     health: "健康状态",

@@ -23,7 +23,7 @@ export const { useText } = defineMessages(
     fullBackups_other: "{{count}} full backups; the newest is from {{time}}",
     nothing: "No restorable time is known yet.",
     time: "Time to restore",
-    timeHint: "In your time zone. Leave it empty for the latest, or click the time line.",
+    timeHint: "In your time zone. Leave it empty for the latest, or click the timeline.",
     notRestorable: "This time is outside the restorable periods.",
     command: "Restore into a new, empty cluster. Replace the words in capitals.",
   },
