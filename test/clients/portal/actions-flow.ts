@@ -17,8 +17,13 @@ import {
 export const actionsFlow: TabCheck = {
   name: "preheats, empties caches, evicts, invites, backs up and scrubs",
   user: "admin",
-  async run(tab, { site }) {
+  async run(tab, { site, swarm }) {
     const { page } = tab;
+    // An earlier flow has restarted a supernode.
+    await waitFor("the agents to reconnect", async () => {
+      const statuses = await Promise.all(swarm.agents.map((agent) => agent.status()));
+      return statuses.every(({ supernodes }) => supernodes.every(({ reachable }) => reachable));
+    });
     await page.goto(await artifactPage(site, "library/weights", "1.0"));
     await page
       .getByRole("button", { name: /^Actions for / })

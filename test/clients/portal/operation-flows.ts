@@ -17,7 +17,7 @@ import {
 
 export const operationFlows: readonly TabCheck[] = [
   {
-    name: "merges two supernodes, and shows one that stops",
+    name: "merges two supernodes, and shows one that stops and returns",
     user: "admin",
     async run({ page }, { site, swarm }) {
       await page.goto("/admin/p2p");
@@ -31,7 +31,10 @@ export const operationFlows: readonly TabCheck[] = [
       );
       await swarm.supernode.daemon.stop();
       await page.getByText("1 of 2 supernodes cannot be read").waitFor();
-      await page.getByText("Down", { exact: true }).waitFor();
+      const down = page.getByText("Down", { exact: true });
+      await down.waitFor();
+      await swarm.supernode.restart();
+      await down.waitFor({ state: "detached" });
     },
   },
   {

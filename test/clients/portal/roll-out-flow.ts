@@ -42,6 +42,8 @@ export function rollOutFlow(browser: Browser, folder: string): Check {
       const atEnd = (stop: () => Promise<void>) => void stops.push(stop);
       const swarm = await startSwarm({ folder: join(folder, "roll-out"), atEnd });
       await inNewTab<Swarm>({ ...swarm, browser }, { name, user: "admin", run: follow }).run();
+      const site = { ...swarm.site, url: `http://${swarm.supernode.adminListen}` };
+      await inNewTab({ site, browser }, { name, user: null, run: checkConsole }).run();
     } finally {
       await Promise.all(stops.map((stop) => stop()));
     }
@@ -106,6 +108,16 @@ async function follow(
 
   await page.goto(`${await artifactPage(site, repository, "v2")}?tab=nodes`);
   await tableRow(page, slowName).filter({ hasText: "Done" }).waitFor();
+  await audit(tab);
+}
+
+/** The supernode's own pages need no login, and so leave out the tag. */
+async function checkConsole(tab: Tab): Promise<void> {
+  const { page } = tab;
+  await page.goto("/admin/roll-outs");
+  await tableRow(page, "On 3 of 3 nodes").getByRole("link").click();
+  await tableRow(page, slowName).filter({ hasText: "Done" }).waitFor();
+  equal(await page.getByText(":v2").count(), 0);
   await audit(tab);
 }
 

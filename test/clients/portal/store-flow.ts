@@ -94,7 +94,12 @@ async function findHotRange(tab: Tab): Promise<string> {
   const canvas = page.getByRole("img", { name: /^Heat map/ });
   await waitFor("the darkest cell to name the hot range", async () => {
     await canvas.hover({ position: await page.evaluate<{ x: number; y: number }>(darkestCell) });
-    return (await page.getByRole("tooltip").getByText(/^orders\/"></).count()) === 1;
+    return (
+      (await page
+        .getByRole("tooltip")
+        .getByText(/^orders\/"></)
+        .count()) === 1
+    );
   });
   equal(await page.getByRole("main").locator("img").count(), 0);
   await auditWithPhone(tab);
