@@ -91,7 +91,11 @@ test("an administrator operates the swarm as far as its supernodes allow", async
   await refuses(call(`PUT /system/p2p/evictions/${someNode}`), 412, /sampan swarm evict 0{32}/);
   await refuses(call("POST /system/p2p/cache-removals", app), 412, /sampan agent cache remove/);
   match((await runJob("preheats", app)).error ?? "", /no agent is connected/);
-  await refuses(call("POST /system/p2p/preheats", { ...app, tag: "v2" }), 404, /has no image v2/);
+  await refuses(
+    call("POST /system/p2p/preheats", { ...app, tag: "v2" }),
+    404,
+    /has no image \S+:v2/,
+  );
   await refuses(
     call("POST /system/p2p/preheats", { ...app, repository: `${a}/x` }),
     400,

@@ -67,7 +67,8 @@ export const rollOutsVerb: Verb = verb<Options>({
   ],
   notes:
     "If no registry is named and none responds at the default URL, the command reads the\n" +
-    `supernode at ${defaultAdminAddress}. ORIGIN is what the origin sent to supernodes and nodes.`,
+    `supernode at ${defaultAdminAddress}. A supernode's admin port shows no tags, and counts only\n` +
+    "the nodes that report to that supernode. ORIGIN is what the origin sent to supernodes and nodes.",
   examples: [
     "sampan swarm roll-outs",
     "sampan swarm roll-outs team/app:v2",
@@ -217,7 +218,8 @@ async function showLatest(
   const [latest] = found.toSorted((a, b) => b.start_time.localeCompare(a.start_time));
   if (latest === undefined) {
     throw new CommandFailure(
-      `no roll-out of ${printable(image)} found; see \`sampan swarm roll-outs\``,
+      `no roll-out of ${printable(image)} found; see \`sampan swarm roll-outs\`` +
+        (call.options.admin ? ". An admin port shows no tags, so give the ID" : ""),
     );
   }
   const params = { id: latest.id };

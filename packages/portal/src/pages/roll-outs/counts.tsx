@@ -6,6 +6,7 @@ import type { ReactNode } from "react";
 import { useFormats } from "../../components/values.tsx";
 import { percent } from "../cluster/figures.ts";
 import { useText } from "./messages.ts";
+import { useSupernodes } from "./supernode-alert.tsx";
 
 export interface RollOutProps {
   readonly rollOut: ApiRollOut;
@@ -46,8 +47,10 @@ export function useImageName(): (rollOut: ApiRollOut) => string {
 export function RollOutBadge({ rollOut }: RollOutProps): ReactNode {
   const t = useText();
   const { done, pulling, failed } = rollOut.counts;
+  const lacksSupernode = useSupernodes()?.some(({ state }) => state !== "up");
   if (pulling > 0) return <Badge leftSection={<Loader size={10} />}>{t("inProgress")}</Badge>;
   if (failed > 0) return <Badge color="red">{t("withFailures")}</Badge>;
+  if (lacksSupernode) return <Badge color="gray">{t("unknown")}</Badge>;
   if (done === 0) return <Badge color="gray">{t("nowhere")}</Badge>;
   if (done < totalOf(rollOut)) return <Badge color="gray">{t("partial")}</Badge>;
   return <Badge color="green">{t("complete")}</Badge>;

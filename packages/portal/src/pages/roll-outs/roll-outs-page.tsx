@@ -37,7 +37,8 @@ export function RollOutsPage(): ReactNode {
             {nameOf(row)}
           </Anchor>
           <Text size="xs" c="dimmed">
-            <ShortDigest digest={row.digest} /> · {bytes(row.size)}
+            <ShortDigest digest={row.digest} />
+            {row.size > 0 && ` · ${bytes(row.size)}`}
             {row.registry && ` · ${row.registry}`}
           </Text>
         </div>

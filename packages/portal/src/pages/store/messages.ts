@@ -98,11 +98,11 @@ export const { useText, text } = defineMessages(
     removeWarning_one:
       "{{address}} gives its {{count}} region to other stores. You can cancel until it is empty. " +
       "It then leaves the cluster for good, and its data directory cannot be used again. Keep it " +
-      "running while it is listed here.",
+      "running while it is listed here. If too few hosts remain for all replicas, it waits for another.",
     removeWarning_other:
       "{{address}} gives its {{count}} regions to other stores. You can cancel until it is empty." +
       " It then leaves the cluster for good, and its data directory cannot be used again. Keep it" +
-      " running while it is listed here.",
+      " running while it is listed here. If too few hosts remain for all replicas, it waits for another.",
     removeDone: "Store {{id}} is being removed",
     keep: "Cancel the removal",
     keepDone: "Store {{id}} stays in the cluster",
@@ -219,7 +219,8 @@ export const { useText, text } = defineMessages(
       "{{address}} 的 {{count}} 个 Region 将迁移到其他存储节点。" +
       "排空之前可以取消。" +
       "排空后它将永久离开集群，其数据目录无法再使用。" +
-      "在它从此列表消失之前，请保持其运行。",
+      "在它从此列表消失之前，请保持其运行。" +
+      "如果其余主机不足以容纳所有副本，它会等待新的主机。",
     removeDone: "正在移除存储节点 {{id}}",
     keep: "取消移除",
     keepDone: "存储节点 {{id}} 将保留在集群中",

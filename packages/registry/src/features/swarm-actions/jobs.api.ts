@@ -142,7 +142,10 @@ async function findImage(
     return err(failed("bad-request", "expected a repository's name, and either a tag or a digest"));
   }
   const found = await statManifest(reader, repository.value, parsed.value);
-  if (found === null) return err(failed("not-found", `${name} has no image ${reference}`));
+  if (found === null)
+    return err(
+      failed("not-found", `this registry has no image ${name}${digest ? "@" : ":"}${reference}`),
+    );
   return ok({ repository: repository.value, digest: found.digest, reference });
 }
 
