@@ -1,4 +1,4 @@
-// Finds a hot key range on three real stores, in the registry's portal and in PD's console, and drains a store.
+// Finds a hot key range on three real stores, in the portal and in PD's console, and drains a store.
 
 import { deepEqual, doesNotMatch, equal, match, ok } from "node:assert/strict";
 import { mkdir } from "node:fs/promises";
