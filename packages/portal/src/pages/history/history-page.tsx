@@ -10,7 +10,11 @@ export function HistoryPage(): ReactNode {
   const parents = [{ label: t("overview"), to: "/admin" }];
   return (
     <>
-      <PageHeader title={t("registryTitle")} description={t("registryDescription")} parents={parents} />
+      <PageHeader
+        title={t("registryTitle")}
+        description={t("registryDescription")}
+        parents={parents}
+      />
       <HistoryCharts part="registry" />
     </>
   );
