@@ -7,6 +7,9 @@ image:
   tag: ""
   # Digest of the image, such as `sha256:…`. It takes precedence over the tag.
   digest: ""
+  # Architectures that the image has. Pods run only on such nodes; `[]` allows any. Set `[amd64]` or
+  # `[arm64]` for an image that is not the release's index of both.
+  architectures: [amd64, arm64]
   # When the kubelet pulls the image.
   pullPolicy: IfNotPresent
   # Names of Secrets with the credentials to pull it.

@@ -123,11 +123,35 @@ imagePullSecrets:
 {{- with $part.nodeSelector }}
 nodeSelector: {{- include "sampan.stringMap" . | nindent 2 }}
 {{- end }}
-{{- range $field := list "tolerations" "affinity" "priorityClassName" }}
+affinity: {{- include "sampan.affinity" (list $ $part.affinity) | nindent 2 }}
+{{- range $field := list "tolerations" "priorityClassName" }}
 {{- with get $part $field }}
 {{ toYaml (dict $field .) }}
 {{- end }}
 {{- end }}
+{{- end }}
+
+{{/*
+(list $ AFFINITY): that affinity, limited to the nodes that can run the image. A node needs to match only
+one term, so each term gets the limit. An empty term matches no node, and stays so. With --reuse-values,
+`image.architectures` may be missing.
+*/}}
+{{- define "sampan.affinity" -}}
+{{- $limits := list (dict "key" "kubernetes.io/os" "operator" "In" "values" (list "linux")) -}}
+{{- with (first .).Values.image.architectures }}
+{{- $limits = append $limits (dict "key" "kubernetes.io/arch" "operator" "In" "values" .) }}
+{{- end }}
+{{- $affinity := last . | default dict | deepCopy -}}
+{{- $node := $affinity.nodeAffinity | default dict -}}
+{{- $terms := ($node.requiredDuringSchedulingIgnoredDuringExecution | default dict).nodeSelectorTerms -}}
+{{- range $term := $terms }}
+{{- if and $term (or $term.matchExpressions $term.matchFields) }}
+{{- $_ := set $term "matchExpressions" (concat ($term.matchExpressions | default list) $limits) }}
+{{- end }}
+{{- end }}
+{{- $terms = $terms | default (list (dict "matchExpressions" $limits)) -}}
+{{- $_ := set $node "requiredDuringSchedulingIgnoredDuringExecution" (dict "nodeSelectorTerms" $terms) -}}
+{{- set $affinity "nodeAffinity" $node | toYaml }}
 {{- end }}
 
 {{/* The value of a pod's `securityContext` under the `restricted` standard. */}}

@@ -15,6 +15,7 @@ import { fieldsNamed, type Manifest, parseManifests, titleOf, workloadsOf } from
 import { securityProblems } from "./pod-security.ts";
 import { referenceProblems } from "./references.ts";
 import { refusals } from "./refusals.ts";
+import { checkScheduling } from "./scheduling.ts";
 
 export const chart: Client = {
   name: "chart",
@@ -86,6 +87,11 @@ async function prepare({ folder, atEnd }: Bench): Promise<readonly Check[]> {
         const manifests = await render("sampan", valuesOf("everything.yaml"), "--namespace=n");
         assert.deepEqual(manifests.filter((it) => it.metadata.namespace !== "n").map(titleOf), []);
       },
+    },
+    {
+      name: "schedules every pod only where the image can run",
+      run: () =>
+        checkScheduling((...args) => render("sampan", valuesOf("everything.yaml"), ...args)),
     },
     {
       name: "keeps generated secrets in an upgrade",

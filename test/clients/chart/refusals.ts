@@ -8,6 +8,7 @@ export const refusals: readonly (readonly [values: string, says: RegExp])[] = [
   ["image.repository=", /image.repository is not set/],
   ["image.repository=r.test/sampan:1,image.tag=2", /includes a tag/],
   ["image.repository=https://r.test/sampan", /remove the scheme/],
+  ["image.architectures={x64}", /architectures/],
   ["registry.enabled=false", /nothing to install/],
   ["registry.replica=2", /replica/],
   ["registry.replicas=null", /replicas/],
