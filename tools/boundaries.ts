@@ -124,8 +124,18 @@ export const areas: readonly Area[] = [
     why: "the client must work with any registry",
   },
   {
+    path: "packages/oci/src/objects",
+    values: ["packages/env"],
+    why: "S3 and Azure share it, and neither may load the other's SDK",
+  },
+  {
     path: "packages/oci/src/s3",
-    values: ["packages/oci/src/remote", "packages/env"],
+    values: ["packages/oci/src/objects", "packages/oci/src/remote", "packages/env"],
+    why: "the blob store and backups share this client",
+  },
+  {
+    path: "packages/oci/src/azure",
+    values: ["packages/oci/src/objects", "packages/oci/src/remote", "packages/env"],
     why: "the blob store and backups share this client",
   },
   {

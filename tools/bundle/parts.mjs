@@ -32,7 +32,7 @@ export const lazyLibraries = [
  * seldom used.
  */
 export const unbundledLibraries = [
-  /^@(aws-sdk|grpc|opentelemetry)\//,
+  /^@(aws-sdk|azure|grpc|opentelemetry)\//,
   /^(light-my-request|node-sqlite3-wasm|pg|re2js)$/,
 ];
 
