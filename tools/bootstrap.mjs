@@ -2,29 +2,17 @@
 // before anything is installed, so it depends only on Node. It skips the install if a hash of the lock
 // file is unchanged, and `tsc -b` builds only what has changed.
 
-import { spawn, spawnSync } from "node:child_process";
+import { spawn } from "node:child_process";
 import { createHash } from "node:crypto";
-import {
-  closeSync,
-  existsSync,
-  openSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs";
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import {
-  findPackageManager,
-  findToolchain,
-  installAdvice,
-} from "../packages/rocksdb/toolchain.mjs";
+import { findPackageManager, findToolchain } from "../packages/rocksdb/toolchain.mjs";
 import { stagePackage } from "./package/stage.mjs";
+import { capture, say, withLock } from "./toolchain/run.mjs";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const bin = (name) => join(root, "node_modules", ".bin", name);
-const lockWaitMsMax = 30 * 60_000;
 
 const commands = {
   start: (args) => node(["packages/cli/bin/sampan.cjs", "up", ...args]),
@@ -57,8 +45,6 @@ requireNode();
 const runtime = readRuntime();
 let nodePath = process.execPath;
 const parent = process.ppid;
-/** The descriptor of the clone's lock, while this process holds it. */
-let lock = null;
 // A server that a test or a benchmark starts must not download the public advisory feed.
 if (name !== "start") process.env["SAMPAN_ADVISORY_FEED"] = "off";
 process.chdir(root);
@@ -71,15 +57,21 @@ if (name === "prepare") {
   process.exitCode = await commands.release(args);
 } else {
   // tools/suites builds once for all of its suites.
-  if (name === "build" || process.env.SAMPAN_BUILT_CLONE !== root) {
-    await requireSystem();
+  const builds = name === "build" || process.env.SAMPAN_BUILT_CLONE !== root;
+  // A server that is given its addon needs no compiler. The tests compile programs of their own.
+  const isServer = name === "start" || name === "demo";
+  const isGivenAddon = runtime !== "local" || process.env.SAMPAN_ROCKSDB_ADDON !== undefined;
+  const compiles = !(isServer && isGivenAddon) || findToolchain().problem === null;
+  if (builds) {
+    if (compiles) await requireSystem();
     await withCloneLocked(async () => {
       await install();
-      await build();
+      await build(compiles);
     });
   }
   // Each suite of a soak run selects its runtime itself.
-  if (runtime === "release" && name !== "soak") await useReleaseRuntime();
+  const runtimeCompiler = runtime !== "local" && name !== "soak" ? await useRuntime() : null;
+  if (builds && !compiles) await buildWithoutSystem(runtimeCompiler);
   // Servers warn of SAMPAN_ variables that are not settings.
   delete process.env.SAMPAN_BUILT_CLONE;
   if (name !== "soak") delete process.env.SAMPAN_RUNTIME;
@@ -87,30 +79,42 @@ if (name === "prepare") {
   process.exitCode = await commands[name](args);
 }
 
-/** @returns {"local" | "release"} whose Node and RocksDB run the command. */
+/** @returns {"local" | "release" | "newest"} whose Node and RocksDB run the command. */
 function readRuntime() {
   if (name === "test" && args.includes("--release")) return "release";
+  if (name === "test" && args.includes("--newest")) return "newest";
   const isMeasurement = name === "bench" || name === "endurance";
   const named = process.env.SAMPAN_RUNTIME || (isMeasurement ? "release" : "local");
-  if (named === "local" || named === "release") return args.includes("--help") ? "local" : named;
-  return fail(`SAMPAN_RUNTIME must be local or release, not '${named}'`);
+  if (["local", "release", "newest"].includes(named))
+    return args.includes("--help") ? "local" : named;
+  return fail(`SAMPAN_RUNTIME must be local, release or newest, not '${named}'`);
 }
 
-/** Applies to the command and to the programs that it starts. */
-async function useReleaseRuntime() {
+/**
+ * Applies to the command and to the programs that it starts.
+ *
+ * @returns {Promise<string | null>} the folder of the runtime's compiler, if that can be installed.
+ */
+async function useRuntime() {
   const { compileAddon, installToolchain, whyNoToolchain } = await import(
     "./dist/release/toolchain.js"
   );
-  const why = whyNoToolchain();
-  if (why !== null) return say(`using this machine's Node and RocksDB: ${why}`);
+  const why = whyNoToolchain(runtime);
+  if (why !== null) {
+    say(`using this machine's Node and RocksDB: ${why}`);
+    return null;
+  }
   try {
-    const toolchain = installToolchain();
+    const toolchain = installToolchain(runtime);
     process.env.SAMPAN_ROCKSDB_ADDON = compileAddon(root, toolchain);
     process.env.PATH = [dirname(toolchain.node), process.env.PATH].join(delimiter);
     nodePath = toolchain.node;
+    return join(toolchain.prefix, "bin");
   } catch (error) {
     const remedy = "SAMPAN_RUNTIME=local uses those of this machine";
-    fail(`cannot install the release's Node and RocksDB; ${remedy}\n${error.message}`);
+    fail(
+      `cannot install Node and RocksDB for the runtime '${runtime}'; ${remedy}\n${error.message}`,
+    );
   }
 }
 
@@ -148,37 +152,32 @@ function requireNode() {
   );
 }
 
-/** Checks for RocksDB's headers and a C++ compiler, which npm cannot install. */
+/** Provides RocksDB and a C++ compiler, which npm cannot install. */
 async function requireSystem() {
-  const { missing } = findToolchain();
-  if (missing.length === 0) return;
-  const install = findPackageManager();
-  if (process.getuid?.() !== 0 || install?.manager !== "apt-get") {
-    fail(`missing ${missing.join(", and ")}. ${installAdvice()}`);
+  let { missing, problem } = findToolchain();
+  if (missing.length > 0 && process.getuid?.() === 0) {
+    const install = findPackageManager();
+    if (install?.manager === "apt-get") problem = await installSystemPackages(install, missing);
   }
+  if (problem === null) return;
+  const { provideToolchain } = await import("./toolchain/provide.mjs");
+  process.env.PATH = await provideToolchain(root, problem).catch((error) => fail(error.message));
+}
+
+/** @returns {Promise<string | null>} why the installed packages cannot build the addon. */
+async function installSystemPackages(install, missing) {
   say(`installing ${missing.join(", ")} (${install.command})`);
   const env = { ...process.env, DEBIAN_FRONTEND: "noninteractive" };
   await quiet("apt-get", ["update"], { env, allowFailure: true });
   await quiet("apt-get", install.args, { env, hint: `try it by hand: ${install.command}` });
-  const still = findToolchain().missing;
+  const { missing: still, problem } = findToolchain();
   if (still.length > 0) fail(`still missing after the install: ${still.join(" and ")}`);
+  return problem;
 }
 
-/**
- * The install of a killed `npm start` goes on, and a second one beside it would damage both. Child processes
- * inherit the lock, so it lasts until the last of them ends. A system without flock has no lock.
- */
-async function withCloneLocked(work) {
-  lock = openSync(root, "r");
-  const stdio = ["ignore", "ignore", "ignore", lock];
-  if (spawnSync("flock", ["-n", "3"], { stdio }).status === 1) {
-    say("waiting for an earlier install or build in this clone to end");
-    const { error } = spawnSync("flock", ["3"], { stdio, timeout: lockWaitMsMax });
-    if (error) fail("the earlier install or build has not ended; stop it, and try again");
-  }
-  await work();
-  closeSync(lock);
-  lock = null;
+function withCloneLocked(work) {
+  const holder = "an earlier install or build in this clone";
+  return withLock(root, holder, work).catch((error) => fail(error.message));
 }
 
 async function install() {
@@ -207,15 +206,38 @@ function lockStamp() {
   return hash.digest("hex");
 }
 
-async function build() {
+async function build(withAddons) {
   const first = !existsSync(join(root, "packages", "cli", "dist"));
   if (first) say("building");
-  await Promise.all([
-    quiet(process.execPath, [join(root, "packages", "rocksdb", "build.mjs")]),
-    quiet(process.execPath, [join(root, "packages", "env", "build.mjs")]),
-    quiet(process.execPath, [join(root, "packages", "p2p", "build.mjs")], { showWarnings: true }),
-    compile([]),
-    buildPortal(),
+  await Promise.all([withAddons && buildAddons(), compile([]), buildPortal()]);
+}
+
+/**
+ * Builds the addons that a server was not given, on a system that lacks the compiler or RocksDB.
+ *
+ * @param {string | null} runtimeCompiler The folder of the runtime's compiler.
+ */
+async function buildWithoutSystem(runtimeCompiler) {
+  if (process.env.SAMPAN_ROCKSDB_ADDON === undefined) {
+    await requireSystem();
+    return withCloneLocked(buildAddons);
+  }
+  const PATH = [process.env.PATH, runtimeCompiler ?? []].flat().join(delimiter);
+  return withCloneLocked(() => buildOptionalAddons({ ...process.env, PATH }));
+}
+
+function buildAddons() {
+  const rocksdb = quiet(process.execPath, [join(root, "packages", "rocksdb", "build.mjs")]);
+  return Promise.all([rocksdb, buildOptionalAddons(process.env)]);
+}
+
+function buildOptionalAddons(env) {
+  return Promise.all([
+    quiet(process.execPath, [join(root, "packages", "env", "build.mjs")], { env }),
+    quiet(process.execPath, [join(root, "packages", "p2p", "build.mjs")], {
+      env,
+      showWarnings: true,
+    }),
   ]);
 }
 
@@ -229,23 +251,10 @@ function buildPortal() {
 }
 
 /** Runs a command and shows its output only if it fails. */
-async function quiet(
-  command,
-  args,
-  { env = process.env, allowFailure = false, showWarnings = false, hint = "" } = {},
-) {
-  const stdio = ["ignore", "pipe", "pipe", lock ?? "ignore"];
-  const child = spawn(command, args, { cwd: root, env, stdio });
-  let said = "";
-  child.stdout.on("data", (chunk) => (said += chunk));
-  if (showWarnings) child.stderr.pipe(process.stderr);
-  else child.stderr.on("data", (chunk) => (said += chunk));
-  const failure = await new Promise((resolve) => {
-    child.on("error", (error) => resolve(error.message));
-    child.on("close", (code) => resolve(code === 0 ? null : `exit code ${code}`));
-  });
+async function quiet(command, args, { allowFailure = false, hint = "", ...options } = {}) {
+  const { failure, output } = await capture(command, args, options);
   if (failure === null || allowFailure) return;
-  process.stderr.write(said);
+  process.stderr.write(output);
   fail(`${[command, ...args].join(" ")} failed: ${failure}\n${hint}`);
 }
 
@@ -280,10 +289,6 @@ function hasNpmExited() {
 
 function signalNumber(signal) {
   return { SIGHUP: 1, SIGINT: 2, SIGKILL: 9, SIGTERM: 15 }[signal] ?? 0;
-}
-
-function say(text) {
-  process.stderr.write(`sampan: ${text}\n`);
 }
 
 function fail(text) {

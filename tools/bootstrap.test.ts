@@ -11,7 +11,7 @@ import { test } from "node:test";
 
 const skip = spawnSync("flock", ["--version"]).error && "flock is not installed";
 const emptyFiles = [
-  ...["package-lock.json", "node_modules/.bin/tsc", "tools/bundle/main.mjs"],
+  ...["package-lock.json", "node_modules/typescript/bin/tsc", "tools/bundle/main.mjs"],
   ...["rocksdb", "env", "p2p", "portal"].map((name) => `packages/${name}/build.mjs`),
 ];
 
@@ -23,9 +23,10 @@ test("a build waits for the install that a killed one has left running", {
   const files = {
     ...Object.fromEntries(emptyFiles.map((name) => [name, ""])),
     "tools/bootstrap.mjs": await readFile(new URL("../bootstrap.mjs", import.meta.url)),
+    "tools/toolchain/run.mjs": await readFile(new URL("../toolchain/run.mjs", import.meta.url)),
     "tools/package/stage.mjs": "export let stagePackage;",
     "packages/rocksdb/toolchain.mjs":
-      "export let findPackageManager, installAdvice, findToolchain = () => ({ missing: [] });",
+      "export let findPackageManager, findToolchain = () => ({ missing: [], problem: null });",
     "npm.js": 'import("node:net").then((net) => net.connect("s").resume());',
   };
   for (const [name, text] of Object.entries(files)) {

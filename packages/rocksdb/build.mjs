@@ -94,6 +94,8 @@ function stampOf(flags) {
   const hash = createHash("sha256");
   const add = (name, content) => hash.update(`${name}\0${content.length}\0`).update(content);
   add("compiler", compiler);
+  // An addon that was built with a toolchain in the user's cache loads its libraries from there.
+  add("location", headers);
   add("flags", flags.join(" "));
   add("sources", sourceDigest());
   for (const name of ["c.h", "version.h"]) add(name, readFileSync(join(headers, name)));

@@ -13,11 +13,11 @@ import {
   utimesSync,
 } from "node:fs";
 import { createRequire } from "node:module";
-import { homedir } from "node:os";
-import { isAbsolute, join } from "node:path";
+import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { addonFileName, buildAddon, buildDirectoryDefault, sourceDigest } from "./build.mjs";
-import { requireToolchain } from "./toolchain.mjs";
+import { whyLinuxIsNeeded } from "./linux-only.mjs";
+import { requireToolchain, userCache } from "./toolchain.mjs";
 
 const require = createRequire(import.meta.url);
 const progressIntervalMs = 3_000;
@@ -33,6 +33,8 @@ const pollsPerReport = progressIntervalMs / lockPollMs;
 export async function loadAddon() {
   const named = process.env.SAMPAN_ROCKSDB_ADDON;
   if (named !== undefined) return require(named);
+  const refusal = whyLinuxIsNeeded("Sampan's RocksDB addon");
+  if (refusal !== null) throw new Error(refusal);
   const existing = tryLoad(buildDirectoryDefault) ?? tryLoad(cacheDirectory());
   if (existing !== null) return existing;
   try {
@@ -61,14 +63,8 @@ function tryLoad(directory) {
  * if the user has no home directory.
  */
 function cacheDirectory() {
-  const { XDG_CACHE_HOME: named = "" } = process.env;
-  const name = join("sampan", `rocksdb-${process.arch}-${sourceDigest().slice(0, 16)}`);
-  if (isAbsolute(named)) return join(named, name);
-  try {
-    return isAbsolute(homedir()) ? join(homedir(), ".cache", name) : null;
-  } catch {
-    return null;
-  }
+  const cache = userCache();
+  return cache && join(cache, `rocksdb-${process.arch}-${sourceDigest().slice(0, 16)}`);
 }
 
 function writableDirectory() {

@@ -3,7 +3,8 @@
 
 import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { homedir } from "node:os";
+import { isAbsolute, join } from "node:path";
 
 /** The first version whose C API has all that the addon calls. Debian 12 has 7.8. */
 const rocksdbVersionMin = { major: 7, minor: 8 };
@@ -21,14 +22,15 @@ const packageManagers = [
 /**
  * Returns what is installed, and a description of each part that is not.
  *
- * @returns {{ compiler: string | null, headers: string | null, missing: string[] }} The compiler's
- *   version, and the directory of RocksDB's headers.
+ * @param {NodeJS.ProcessEnv} [env]
+ * @returns {{ compiler: string | null, headers: string | null, missing: string[], problem: string | null }}
+ *   The compiler's version, the directory of RocksDB's headers, and why they cannot build the addon.
  */
-export function findToolchain() {
+export function findToolchain(env = process.env) {
   // The compiler reports where it looks for headers, which includes CPATH.
   const { status, stderr } = spawnSync("g++", ["-E", "-v", "-x", "c++", "/dev/null"], {
     encoding: "utf8",
-    env: { ...process.env, LC_ALL: "C" },
+    env: { ...env, LC_ALL: "C" },
   });
   const compiler = status === 0 ? (/^.* version \d.*$/m.exec(stderr)?.[0] ?? "g++") : null;
   const searched = compiler === null ? ["/usr/local/include", "/usr/include"] : searchPath(stderr);
@@ -38,7 +40,8 @@ export function findToolchain() {
   const missing = [];
   if (compiler === null) missing.push("the C++ compiler g++");
   if (headers === undefined) missing.push("the RocksDB library and its headers");
-  return { compiler, headers: headers ?? null, missing };
+  const problem = missing.length > 0 ? `missing ${missing.join(", and ")}` : checkVersion(headers);
+  return { compiler, headers: headers ?? null, missing, problem };
 }
 
 /**
@@ -46,20 +49,36 @@ export function findToolchain() {
  * @throws {Error} with the install command if a part is missing, or if RocksDB is too old.
  */
 export function requireToolchain() {
-  const { compiler, headers, missing } = findToolchain();
-  if (compiler === null || headers === null) {
-    throw new Error(`missing ${missing.join(", and ")}. ${installAdvice()}`);
-  }
-  const text = readFileSync(join(headers, "version.h"), "utf8");
-  const part = (name) => Number(new RegExp(`#define ROCKSDB_${name} (\\d+)`).exec(text)?.[1]);
-  const major = part("MAJOR");
-  const minor = part("MINOR");
+  const { compiler, headers, missing, problem } = findToolchain();
+  if (problem === null) return { compiler, headers };
+  const remedies = missing.length > 0 ? [installAdvice()] : [];
+  if (existsSync(new URL("../../tools/bootstrap.mjs", import.meta.url)))
+    remedies.unshift("In the clone, `npm run build` downloads what is needed, also without root.");
+  throw new Error(`${problem}. ${remedies.join("\nOr: ")}`.trimEnd());
+}
+
+/**
+ * @param {string} owner What has this version of RocksDB.
+ * @param {number} major
+ * @param {number} minor
+ * @returns {string | null}
+ */
+export function whyTooOld(owner, major, minor) {
   const min = rocksdbVersionMin;
-  if (!(major > min.major || (major === min.major && minor >= min.minor))) {
-    const found = `${headers} has version ${major}.${minor}`;
-    throw new Error(`RocksDB ${min.major}.${min.minor} or newer is required, but ${found}`);
+  if (major > min.major || (major === min.major && minor >= min.minor)) return null;
+  const found = `${owner} has version ${major}.${minor}`;
+  return `RocksDB ${min.major}.${min.minor} or newer is required, but ${found}`;
+}
+
+/** @returns {string | null} Sampan's folder in the user's cache, or null if the user has no home. */
+export function userCache() {
+  const { XDG_CACHE_HOME: named = "" } = process.env;
+  if (isAbsolute(named)) return join(named, "sampan");
+  try {
+    return isAbsolute(homedir()) ? join(homedir(), ".cache", "sampan") : null;
+  } catch {
+    return null;
   }
-  return { compiler, headers };
 }
 
 /** Returns this system's package manager and its install command, or null if it is unknown. */
@@ -76,6 +95,13 @@ export function installAdvice() {
   if (found !== null) return `Install with: ${sudo}${found.command}`;
   const choices = packageManagers.map(({ command, systems }) => `${sudo}${command} (${systems})`);
   return `Install with one of: ${choices.join("; ")}`;
+}
+
+/** @param {string} headers */
+function checkVersion(headers) {
+  const text = readFileSync(join(headers, "version.h"), "utf8");
+  const part = (name) => Number(new RegExp(`#define ROCKSDB_${name} (\\d+)`).exec(text)?.[1]);
+  return whyTooOld(headers, part("MAJOR"), part("MINOR"));
 }
 
 function searchPath(compilerOutput) {

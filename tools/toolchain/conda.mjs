@@ -1,0 +1,39 @@
+// Installs a compiler and RocksDB from conda-forge into a folder, with micromamba, mamba or conda.
+
+import { rmSync, symlinkSync } from "node:fs";
+import { machine } from "node:os";
+import { join } from "node:path";
+import { run } from "./run.mjs";
+
+const platform = `linux-${machine() === "x86_64" ? "64" : machine()}`;
+const specs = [
+  // The other build links jemalloc, which cannot replace the allocator of a running process.
+  "rocksdb=9.11.2=*_default",
+  `gxx_impl_${platform}=14`,
+  `sysroot_${platform}=2.28`,
+  "openssl=3",
+];
+
+/** @type {import("./provide.mjs").Installer} */
+export async function installWithConda({ program, prefix, downloads, announce }) {
+  // An interrupted run can leave a package half extracted, so this one starts again.
+  rmSync(downloads, { recursive: true, force: true });
+  const root = join(prefix, "root");
+  const env = { ...process.env, CONDA_PKGS_DIRS: downloads, CONDA_REGISTER_ENVS: "false" };
+  env.HOME ||= prefix;
+  const channel = ["--override-channels", "--channel", "conda-forge"];
+  const create = ["create", "--yes", "--prefix", root, ...channel, ...specs];
+  const { actions } = JSON.parse(await run(program, [...create, "--dry-run", "--json"], env));
+  announce(
+    ["rocksdb", "gxx", "openssl"],
+    (actions.FETCH ?? []).map(({ size }) => size),
+  );
+  await run(program, [...create, "--quiet"], env);
+  for (const folder of ["include", "lib"]) symlinkSync(join(root, folder), join(prefix, folder));
+  return {
+    compiler: join(root, "bin", `${machine()}-conda-linux-gnu-g++`),
+    // Node has already loaded the system's libstdc++, which may be older than this compiler's.
+    flags: ["-static-libstdc++", "-Wl,--exclude-libs,ALL"],
+    searchPaths: {},
+  };
+}
