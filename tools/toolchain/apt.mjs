@@ -8,31 +8,17 @@ import {
   renameSync,
   rmSync,
   symlinkSync,
-  writeFileSync,
 } from "node:fs";
 import { dirname, join } from "node:path";
 import { whyTooOld } from "../../packages/rocksdb/toolchain.mjs";
-import { capture, run } from "./run.mjs";
+import { planDownload } from "./apt-download.mjs";
+import { run } from "./run.mjs";
 
 /** The linker reads these, but a program must keep using the system's, which match its loader. */
-const systemRuntimes = ["libc6", "libgcc-s1", "libstdc++6"];
+const systemRuntimes = ["libc6", "libc6-dev", "libgcc-s1", "libstdc++6"];
+const sharedLibraryPath = /^(?:usr\/)?lib\/[^/]+-linux-[^/]+\/([^/]+\.so(?:\.[^/]+)?)$/;
 /** Packages name files both with and without /usr, as the system links one to the other. */
 const mergedFolders = ["bin", "lib", "lib64", "sbin"];
-// The system's hooks update its own files, which only root may do.
-const aptConfiguration = `
-#clear APT::Update::Pre-Invoke;
-#clear APT::Update::Post-Invoke;
-#clear APT::Update::Post-Invoke-Success;
-#clear APT::Install::Pre-Invoke;
-#clear APT::Install::Post-Invoke-Success;
-#clear AptCli::Hooks;
-Acquire::Languages "none";
-Acquire::Retries "3";
-Acquire::IndexTargets::deb::Contents-deb::DefaultEnabled "false";
-Acquire::IndexTargets::deb::DEP-11::DefaultEnabled "false";
-APT::Install-Recommends "false";
-Debug::NoLocking "true";
-`;
 
 /** @type {import("./provide.mjs").Installer} */
 export async function installWithApt({ prefix, downloads, systemCompiler, announce }) {
@@ -54,9 +40,7 @@ export async function installWithApt({ prefix, downloads, systemCompiler, announ
       throw error;
     }
     for (const file of moveInto(root, unpacked)) {
-      const library = /^(?:usr\/)?lib\/[^/]+-linux-[^/]+\/([^/]+\.so\.[^/]+|librocksdb\.so)$/.exec(
-        file,
-      );
+      const library = sharedLibraryPath.exec(file);
       if (library === null || systemRuntimes.includes(name)) continue;
       symlinkSync(join(root, file), join(libraries, library[1]));
     }
@@ -83,43 +67,7 @@ export async function installWithApt({ prefix, downloads, systemCompiler, announ
  * @returns {Promise<{ name: string, path: string }[]>}
  */
 async function download(wanted, state, announce) {
-  for (const folder of ["lists", "archives", "no-archives"])
-    mkdirSync(join(state, folder, "partial"), { recursive: true });
-  writeFileSync(join(state, "status"), "");
-  writeFileSync(join(state, "apt.conf"), aptConfiguration);
-  const folders = {
-    "Dir::State": state,
-    "Dir::State::lists": join(state, "lists"),
-    "Dir::State::status": join(state, "status"),
-    "Dir::Cache": state,
-    "Dir::Cache::archives": join(state, "archives"),
-    "Dir::Cache::pkgcache": join(state, "pkgcache.bin"),
-  };
-  const options = [
-    ...["--quiet", "--yes", "--config-file", join(state, "apt.conf")],
-    ...Object.entries(folders).flatMap(([name, path]) => ["-o", `${name}=${path}`]),
-  ];
-  const env = { ...process.env, LC_ALL: "C" };
-  // One broken source fails the update, although the others may have all that is needed.
-  const update = await capture("apt-get", [...options, "update"], { env });
-  const install = [...options, "install", "--download-only", ...wanted];
-  // apt prints only the files that it does not have yet.
-  const all = ["--print-uris", "-o", `Dir::Cache::archives=${join(state, "no-archives")}`];
-  const plan = await run("apt-get", [...install, ...all], env).catch((error) => {
-    const problems = update.output.split("\n").filter((line) => /^[EW]: /.test(line));
-    throw new Error([error.message, ...problems].join("\n"));
-  });
-  const packages = [...plan.matchAll(/^'(.+)' (([^_ ]+)_(\S+)\.deb) (\d+)/gm)].map(
-    ([, uri, file, name, version, bytes]) => ({
-      name,
-      version,
-      bytes: Number(bytes),
-      // apt verifies the files of a local mirror where they are.
-      path: uri.startsWith("file:")
-        ? decodeURIComponent(new URL(uri).pathname)
-        : join(state, "archives", file),
-    }),
-  );
+  const { packages, fetch } = await planDownload(wanted, state);
   const version = packages.find(({ name }) => name === "librocksdb-dev")?.version ?? "";
   const [, major, minor] = /(\d+)\.(\d+)/.exec(version) ?? [];
   const tooOld = whyTooOld("the distribution", Number(major), Number(minor));
@@ -128,7 +76,7 @@ async function download(wanted, state, announce) {
     wanted,
     packages.map(({ bytes }) => bytes),
   );
-  await run("apt-get", install, env);
+  await fetch();
   return packages;
 }
 
