@@ -1,6 +1,7 @@
 #include "options.h"
 
 #include <algorithm>
+#include <type_traits>
 
 #include "key_prefix.h"
 
@@ -12,7 +13,11 @@ constexpr uint64_t kFilesPerCompaction = 4;
 // A memtable's Bloom filter as a share of its size: ten bits for an entry of 60 bytes.
 constexpr double kMemtableFilterShare = 0.02;
 
-rocksdb_slicetransform_t* CreatePrefixExtractor() {
+// `create` is rocksdb_slicetransform_create, whose parameters depend on the version of RocksDB.
+template <typename Create>
+rocksdb_slicetransform_t* CreatePrefixExtractor(Create create) {
+  const auto destroy = [](void*) {};
+  const auto name = [](void*) -> const char* { return kKeyPrefixName; };
   const auto transform = [](void*, const char* key, size_t length, size_t* prefix_length) {
     *prefix_length = KeyPrefixBytes({key, length});
     return const_cast<char*>(key);
@@ -20,12 +25,15 @@ rocksdb_slicetransform_t* CreatePrefixExtractor() {
   const auto has_prefix = [](void*, const char* key, size_t length) -> unsigned char {
     return KeyPrefixBytes({key, length}) > 0;
   };
-  const auto is_prefix = [](void*, const char* key, size_t length) -> unsigned char {
-    return length > 0 && KeyPrefixBytes({key, length}) == length;
-  };
-  return rocksdb_slicetransform_create(
-      nullptr, [](void*) {}, transform, has_prefix, is_prefix,
-      [](void*) -> const char* { return kKeyPrefixName; });
+  if constexpr (std::is_invocable_v<Create, void*, decltype(destroy), decltype(transform),
+                                    decltype(has_prefix), decltype(name)>) {
+    return create(nullptr, destroy, transform, has_prefix, name);
+  } else {
+    const auto is_prefix = [](void*, const char* key, size_t length) -> unsigned char {
+      return length > 0 && KeyPrefixBytes({key, length}) == length;
+    };
+    return create(nullptr, destroy, transform, has_prefix, is_prefix, name);
+  }
 }
 
 rocksdb_block_based_table_options_t* CreateTableOptions(const OpenOptions& options,
@@ -34,7 +42,8 @@ rocksdb_block_based_table_options_t* CreateTableOptions(const OpenOptions& optio
   rocksdb_block_based_table_options_t* table = rocksdb_block_based_options_create();
   rocksdb_block_based_options_set_block_cache(table, block_cache);
   rocksdb_block_based_options_set_block_size(table, options.block_bytes);
-  // file_tombstones.cc reads this version.
+  // Regions move as table files, so every supported RocksDB must read this version, whatever its own
+  // default is. file_tombstones.cc reads it too.
   rocksdb_block_based_options_set_format_version(table, 5);
   rocksdb_block_based_options_set_whole_key_filtering(table, family.has_versions ? 0 : 1);
   // Indexes and filters count against the block cache, so memory does not grow with the data.
@@ -121,7 +130,10 @@ rocksdb_options_t* CreateFamilyOptions(const OpenOptions& options, const FamilyO
     rocksdb_options_set_memtable_whole_key_filtering(rocks, family.has_versions ? 0 : 1);
   }
   // The options own the extractor.
-  if (family.has_versions) rocksdb_options_set_prefix_extractor(rocks, CreatePrefixExtractor());
+  if (family.has_versions) {
+    rocksdb_options_set_prefix_extractor(rocks,
+                                         CreatePrefixExtractor(rocksdb_slicetransform_create));
+  }
   rocksdb_block_based_table_options_t* table = CreateTableOptions(options, family, block_cache);
   rocksdb_options_set_block_based_table_factory(rocks, table);
   rocksdb_block_based_options_destroy(table);
