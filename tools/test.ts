@@ -15,19 +15,29 @@ const fileTimeoutMs = 1_200_000;
 /** Many files spend much of their time waiting, so there are more of them than cores. */
 const concurrentFiles = availableParallelism() + 2;
 
-const flags = ["--isolate", "--no-slow", "--release", "--rewrite", "--slow", "--verbose"];
+const flags = [
+  "--isolate",
+  "--newest",
+  "--no-slow",
+  "--release",
+  "--rewrite",
+  "--slow",
+  "--verbose",
+];
 const args = process.argv.slice(2);
 const rewrite = args.includes("--rewrite");
 const slow = args.includes("--slow");
 const parts = args.filter((arg) => !arg.startsWith("--"));
-const usage = `usage: npm test [-- [PART…] [--slow | --no-slow] [--release] [--isolate]
-                   [--verbose] [--rewrite]]
+const usage = `usage: npm test [-- [PART…] [--slow | --no-slow] [--release | --newest]
+                   [--isolate] [--verbose] [--rewrite]]
 
   PART       run only the test files whose path contains this; without it all run, except for
              the slow ones
   --slow     run the slow test files
   --no-slow  leave out the slow ones, even if a PART matches them
   --release  use the Node and RocksDB of the release archive; needs micromamba
+  --newest   use conda-forge's newest Node and RocksDB, and fail on a deprecation warning;
+             needs micromamba
   --isolate  run each file in a process of its own
   --verbose  also show the skipped tests, and the output of the files that pass
   --rewrite  update the expected output of scenario scripts and the generated pages
@@ -43,8 +53,12 @@ if (unknown !== undefined) {
 }
 
 const noSlow = args.includes("--no-slow");
-if (slow && noSlow) {
-  console.error(`--slow and --no-slow exclude each other\n\n${usage}`);
+for (const pair of [
+  ["--slow", "--no-slow"],
+  ["--release", "--newest"],
+]) {
+  if (!pair.every((flag) => args.includes(flag))) continue;
+  console.error(`${pair.join(" and ")} exclude each other\n\n${usage}`);
   process.exit(2);
 }
 
@@ -65,10 +79,11 @@ const inherited = Object.fromEntries(
   Object.entries(process.env).filter(([name]) => !/^(?:https?|all|no)_proxy$/i.test(name)),
 );
 
-// bootstrap.mjs has started this program on the release's Node, if that can be installed.
-const whyNoRelease = args.includes("--release") ? whyNoToolchain() : null;
-if (whyNoRelease !== null) {
-  console.log(`skip ${whyNoRelease}\n0 passed, 0 failed, ${files.length} skipped`);
+// bootstrap.mjs has started this program on the runtime's Node, if that can be installed.
+const runtime = (["release", "newest"] as const).find((name) => args.includes(`--${name}`));
+const whyNoRuntime = runtime === undefined ? null : whyNoToolchain(runtime);
+if (whyNoRuntime !== null) {
+  console.log(`skip ${whyNoRuntime}\n0 passed, 0 failed, ${files.length} skipped`);
   process.exit(0);
 }
 
@@ -85,6 +100,7 @@ const results = await runTestFiles(batches, {
   environment: { ...inherited, ...(rewrite ? { SAMPAN_REWRITE: "1" } : {}) },
   signal: interrupted.signal,
   verbose: args.includes("--verbose"),
+  failsOnDeprecation: runtime === "newest",
   write: (text) => process.stdout.write(text),
 });
 if (isDefaultRun) console.log(`${slowTests.length} slow files were left out: npm test -- --slow`);

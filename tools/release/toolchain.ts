@@ -1,5 +1,5 @@
-// Installs the release's Node, RocksDB and compiler from conda-forge into the user's cache, and
-// compiles the addon with them.
+// Installs Node, RocksDB and a compiler from conda-forge into the user's cache, and compiles the addon
+// with them. Node and RocksDB are those of the release, or the newest that conda-forge has.
 
 import { execFileSync, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -49,13 +49,16 @@ export const shippedVersions: Readonly<Record<string, string>> = {
 /** conda's name for this platform. */
 export const platform = `linux-${machine() === "x86_64" ? "64" : machine()}`;
 const target = `${machine()}-conda-linux-gnu`;
-const specs = Object.entries({
-  ...shippedVersions,
+const channel = ["--override-channels", "--channel", "conda-forge"];
+const searchBytesMax = 64 * 1024 * 1024;
+const toolVersions = {
   [`binutils_impl_${platform}`]: "2.46.1",
   [`gxx_impl_${platform}`]: "14.3.0",
   [`sysroot_${platform}`]: glibc,
   patchelf: "0.17.2",
-}).map(([name, version]) => `${name}==${version}`);
+};
+
+export type Runtime = "release" | "newest";
 
 export interface CondaPackage {
   readonly name: string;
@@ -75,23 +78,27 @@ export interface Toolchain {
 }
 
 /** Returns null if the toolchain is installed, or can be. */
-export function whyNoToolchain(): string | null {
+export function whyNoToolchain(runtime: Runtime = "release"): string | null {
   if (process.platform !== "linux") return "a release can only be built on Linux";
-  if (existsSync(join(cacheFolder(), "complete"))) return null;
+  // Only micromamba can tell which versions are the newest.
+  if (runtime === "release" && existsSync(join(cacheFolder(specsOf(runtime)), "complete")))
+    return null;
   if (spawnSync("micromamba", ["--version"]).status === 0) return null;
-  return "the release's Node and RocksDB need micromamba in the PATH; see https://mamba.readthedocs.io";
+  const whose = runtime === "release" ? "the release's" : "the newest";
+  return `${whose} Node and RocksDB need micromamba in the PATH; see https://mamba.readthedocs.io`;
 }
 
-export function installToolchain(): Toolchain {
-  const why = whyNoToolchain();
+export function installToolchain(runtime: Runtime = "release"): Toolchain {
+  const why = whyNoToolchain(runtime);
   if (why !== null) throw new Error(why);
-  mkdirSync(cacheFolder(), { recursive: true });
-  const prefix = realpathSync(cacheFolder());
+  const specs = specsOf(runtime);
+  mkdirSync(cacheFolder(specs), { recursive: true });
+  const prefix = realpathSync(cacheFolder(specs));
   // flock locks the open file, so other builds wait until this process closes it or dies.
   const lock = openSync(`${prefix}.lock`, "w");
   try {
     execFileSync("flock", ["0"], { stdio: [lock, "ignore", "inherit"] });
-    if (!existsSync(join(prefix, "complete"))) install(prefix);
+    if (!existsSync(join(prefix, "complete"))) install(prefix, specs);
   } finally {
     closeSync(lock);
   }
@@ -114,10 +121,10 @@ export function compileAddon(root: string, toolchain: Toolchain): string {
 
 export function compileOptionalAddon(
   workspace: string,
-  name: string,
+  fileName: string,
   toolchain: Toolchain,
 ): string {
-  return join(runBuild(workspace, toolchain), `sampan_${name}.node`);
+  return join(runBuild(workspace, toolchain), fileName);
 }
 
 /** Runs a workspace's build.mjs, and returns the directory of its output. */
@@ -133,10 +140,36 @@ function runBuild(source: string, { prefix }: Toolchain): string {
   return directory;
 }
 
-function install(prefix: string): void {
-  console.error(`sampan: installing the release's toolchain in ${prefix}`);
+function specsOf(runtime: Runtime): string[] {
+  const versions =
+    runtime === "release"
+      ? shippedVersions
+      : { nodejs: newestVersion("nodejs"), rocksdb: `${newestVersion("rocksdb")}=*_default` };
+  return Object.entries({ ...versions, ...toolVersions }).map(
+    ([name, version]) => `${name}==${version}`,
+  );
+}
+
+/** Without an exact version, the solver could settle for an older one, and the cache would never age. */
+function newestVersion(name: string): string {
+  const found: { result: { pkgs: Pick<CondaPackage, "version">[] } } = JSON.parse(
+    execFileSync("micromamba", ["search", "--json", ...channel, name], {
+      encoding: "utf8",
+      maxBuffer: searchBytesMax,
+    }),
+  );
+  const newest = found.result.pkgs
+    .map(({ version }) => version)
+    .filter((version) => /^[\d.]+$/.test(version))
+    .sort(new Intl.Collator("en", { numeric: true }).compare)
+    .at(-1);
+  if (newest === undefined) throw new Error(`conda-forge has no ${name} for ${platform}`);
+  return newest;
+}
+
+function install(prefix: string, specs: readonly string[]): void {
+  console.error(`sampan: installing ${specs.slice(0, 2).join(", ")} and a compiler in ${prefix}`);
   rmSync(prefix, { recursive: true });
-  const channel = ["--override-channels", "--channel", "conda-forge"];
   run("micromamba", ["create", "--yes", "--prefix", prefix, ...channel, ...specs]);
   for (const tool of ["g++", "readelf", "strip"])
     symlinkSync(`${target}-${tool}`, join(prefix, "bin", tool));
@@ -150,7 +183,7 @@ function install(prefix: string): void {
   writeFileSync(join(prefix, "complete"), "");
 }
 
-function cacheFolder(): string {
+function cacheFolder(specs: readonly string[]): string {
   const cache = process.env["XDG_CACHE_HOME"] || join(homedir(), ".cache");
   return resolve(cache, "sampan", `toolchain-${shortHash(specs.join())}`);
 }

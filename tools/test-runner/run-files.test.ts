@@ -22,6 +22,7 @@ async function run(context: TestContext, sources: Record<string, string>, timeou
     concurrency: 4,
     timeoutMs,
     environment: process.env,
+    failsOnDeprecation: true,
     signal: new AbortController().signal,
     write: (text) => {
       output += text;
@@ -78,6 +79,27 @@ test("files share a process until one leaves something that could affect the nex
     next: file(2, "equal(globalThis.hasFired, true)"),
   });
   equal(counts, "6 passed, 0 failed, 0 skipped", output);
+});
+
+test("a deprecation warning fails its file, also from a child with an empty environment", async (context) => {
+  const warn = (type: string) => `process.emitWarning('old', '${type}')`;
+  const deprecated = warn("DeprecationWarning");
+  const child = (call: string) => `import { ${call} } from "node:child_process";
+    const args = ["-e", "${deprecated}"];
+    test("a", () => void ${call}(process.execPath, args, { env: {}, stdio: "ignore" }));`;
+  const { counts, output } = await run(context, {
+    own: `test("a", () => ${deprecated});`,
+    other: `test("a", () => ${warn("ExperimentalWarning")});`,
+    spawned: child("spawn"),
+    awaited: child("spawnSync"),
+    thread: `import { Worker } from "node:worker_threads";
+      test("a", () => void new Worker("${deprecated}", { eval: true }));`,
+  });
+  for (const name of ["own", "spawned", "awaited", "thread"]) {
+    const verdict = `FAIL .*${name}.test.mjs {2}1 passed, caused a deprecation warning`;
+    match(output, new RegExp(`DeprecationWarning: old\n(\\(Use .*\n)?${verdict}`));
+  }
+  equal(counts, "5 passed, 4 failed, 0 skipped");
 });
 
 test("the summary groups the skipped tests by cause, and names the failed files", async (context) => {

@@ -10,6 +10,7 @@ import { createInterface } from "node:readline";
 import { root } from "../tree.ts";
 import { decodeLine, type Message } from "./reporter.ts";
 import { compiledPath, withSourcePositions } from "./source-positions.ts";
+import { openWarningLog, type WarningLog } from "./warnings.ts";
 
 export interface FileResult {
   readonly file: string;
@@ -28,6 +29,8 @@ export interface TestRunOptions {
   readonly signal: AbortSignal;
   /** Without this, the output of a file that passes is hidden, because many provoke errors. */
   readonly verbose?: boolean;
+  /** A file fails if it, or a Node program that it starts, gets a deprecation warning. */
+  readonly failsOnDeprecation?: boolean;
   write(text: string): void;
 }
 
@@ -79,10 +82,11 @@ async function runProcess(
 ): Promise<FileResult[]> {
   const { environment, signal, timeoutMs } = options;
   const command = [process.execPath, ...nodeArguments, ...files.map(compiledPath)];
+  const warnings = options.failsOnDeprecation === true ? openWarningLog() : null;
   // With one pipe for both streams, a file's errors arrive before the message that it has ended.
   const child = spawn("sh", ["-c", 'exec "$@" 2>&1', "sh", ...command], {
     cwd: root,
-    env: environment,
+    env: { ...environment, ...warnings?.environment },
     stdio: ["ignore", "pipe", "ignore"],
   });
   const results: FileResult[] = [];
@@ -99,7 +103,7 @@ async function runProcess(
     if (message === null) return;
     record(current, message);
     if (message.type !== "end" || message.isLast) return;
-    results.push(endFile(current, null, options));
+    results.push(endFile(current, null, warnings, options));
     current = startFile(files[results.length] ?? "");
     timer.refresh();
   });
@@ -115,7 +119,8 @@ async function runProcess(
   signal.removeEventListener("abort", stop);
   clearTimeout(timer);
 
-  const last = endFile(current, error, options);
+  const last = endFile(current, error, warnings, options);
+  warnings?.remove();
   if (last.failed > 0 && results.length > 0 && !signal.aborted) {
     options.write(`     its process had run the files from ${files[0]}; compare with --isolate\n`);
   }
@@ -144,6 +149,7 @@ function record(running: RunningFile, message: Message): void {
 function endFile(
   { startMs, output, cpuSeconds, ...result }: RunningFile,
   processError: string | null,
+  warnings: WarningLog | null,
   { verbose, write }: TestRunOptions,
 ): FileResult {
   const { file, passed, failed, skips } = result;
@@ -153,11 +159,14 @@ function endFile(
   let error = processError;
   if (cpuSeconds === null) error ??= "exited before its tests ended";
   if (passed + skips.length === 0) error ??= "has no tests";
+  const warned = warnings?.take();
+  if (warned?.hasDeprecation) error ??= "caused a deprecation warning";
   if (failed === 0 && error !== null) {
     result.failed = 1;
     summary.push(error);
   }
-  if (result.failed > 0 || verbose === true) write(withSourcePositions(output));
+  if (result.failed > 0 || verbose === true)
+    write(withSourcePositions(output + (warned?.text ?? "")));
   const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
   const cpu = cpuSeconds === null ? "" : ` (CPU ${cpuSeconds.toFixed(1)} s)`;
   const verdict = result.failed > 0 ? "FAIL" : "ok  ";

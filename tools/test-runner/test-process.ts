@@ -10,9 +10,11 @@ import { createRequire } from "node:module";
 import { pathToFileURL } from "node:url";
 import { childCpuSeconds } from "../suites/cpu-time.mjs";
 import { encodeMessage, firstTest, lastTest } from "./reporter.ts";
+import { passWarningLogOn } from "./warnings.ts";
 
 const residentBytesMax = 1024 * 1024 * 1024;
 
+passWarningLogOn();
 const test = requireTestWithoutAsyncHook();
 // The first `import` of node:test copies these properties, so test files get the wrappers.
 let hasTopLevelHooks = false;

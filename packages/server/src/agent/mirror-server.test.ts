@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { get, type ServerResponse } from "node:http";
 import { type AddressInfo, connect } from "node:net";
 import { type TestContext, test } from "node:test";
+import { setImmediate } from "node:timers/promises";
 import { createMirrorServer } from "./mirror-server.ts";
 
 const stallMs = 600_000;
@@ -41,6 +42,8 @@ test("a runtime that reads nothing loses its connection", async (context) => {
   const { response, socket } = await ask(context);
   assert.equal(socket.timeout, stallMs);
   response.write(Buffer.alloc(64 * 1024 * 1024));
+  // Node 26 collects the chunks of a response, and writes them to the socket in the next tick.
+  await setImmediate();
   socket.emit("timeout");
   assert.equal(socket.destroyed, true);
 });
