@@ -6,8 +6,9 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { startSampan } from "../clients/registry/registry-under-test.ts";
-import { interruptions, isInstalled } from "../harness/command.ts";
-import { buildSuite, runSuite, type SuiteReport } from "./suite.ts";
+import { findGo } from "../clients/scan/go.ts";
+import { interruptions } from "../harness/command.ts";
+import { buildSuite, noGo, runSuite, type SuiteReport } from "./suite.ts";
 
 const usage = `usage: npm run conformance -- [--require] [--report DIR]
 
@@ -17,11 +18,6 @@ const usage = `usage: npm run conformance -- [--require] [--report DIR]
 
 Exit code 0: no case failed; 1: one did, or the suite could not run; 2: usage error.
 `;
-
-/** Go's default install location, which may not be on the PATH. */
-const goElsewhere = "/usr/local/go/bin/go";
-const noGo = "Go is not installed, and the suite is built from its source";
-const cache = resolve("node_modules", ".cache");
 
 interface Options {
   readonly require: boolean;
@@ -51,11 +47,11 @@ function readOptions(): Options {
 }
 
 async function conform(given: Options): Promise<SuiteReport> {
-  const go = isInstalled("go") ? "go" : isInstalled(goElsewhere) ? goElsewhere : null;
+  const go = findGo();
   if (go === null) return given.require ? failed(noGo) : skipped(noGo);
   let program: string;
   try {
-    program = await buildSuite(go, cache);
+    program = await buildSuite(go);
   } catch (error) {
     const why = `the suite could not be built: ${messageOf(error)}`;
     return given.require ? failed(why) : skipped(why);

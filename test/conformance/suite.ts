@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { goEnvironment } from "../clients/compilers.ts";
 import type { RegistryUnderTest } from "../clients/registry/registry-under-test.ts";
 import { run, tryRun } from "../harness/command.ts";
+import { root } from "../harness/root.ts";
 
 /** A commit of distribution-spec's main branch, with the cases of 1.1 and the additions of 1.2. */
 const suiteVersion = "v0.0.0-20260831232431-97274622c111";
@@ -27,9 +28,11 @@ const optionalParts = {
   OCI_DATA_SHA512: "true",
 } as const;
 
-/** Builds the suite into `cache`, once per version, and returns its path. */
-export async function buildSuite(go: string, cache: string): Promise<string> {
-  const folder = join(cache, `oci-conformance-${suiteVersion}`);
+export const noGo = "Go is not installed, and the suite is built from its source";
+
+/** Builds the suite once per version, and returns its path. */
+export async function buildSuite(go: string): Promise<string> {
+  const folder = join(root, "node_modules", ".cache", `oci-conformance-${suiteVersion}`);
   const program = join(folder, "conformance");
   if (existsSync(program)) return program;
   const building = `${folder}-${process.pid}`;

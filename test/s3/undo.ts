@@ -1,67 +1,26 @@
 // A registry's recycle bin, on the bucket that main.ts passes as JSON in the first argument.
 
-import { deepEqual, ok, rejects } from "node:assert/strict";
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { test } from "node:test";
 import { createNodeEnv } from "@sampan/env/node";
 import { S3Objects, type S3Target } from "@sampan/oci/s3";
-import { seededRandom } from "@sampan/oci/testing";
-import { pullSigned, pushSigned, signedImage } from "../crash/registry/signed-images.ts";
-import { Registry } from "../crash/registry/single-registry.ts";
-import { waitFor } from "../harness/wait.ts";
+import { checkRecycleBin } from "./recycle-bin.ts";
 
 const place: S3Target = JSON.parse(process.argv[2] ?? "");
 const env = createNodeEnv({ service: "test", log: { level: "error", format: "json" } });
 const prefix = "undo/";
 
 test("garbage collection deletes the objects of a purged image, and keeps those of the bin", async (t) => {
-  const directory = await mkdtemp(join(tmpdir(), "sampan-s3-undo-"));
-  const registry = new Registry(directory, {
+  const bucket = new S3Objects(env, place, {});
+  t.after(() => bucket.close());
+  const settings = {
     SAMPAN_BLOBS: `s3://${place.bucket}/${prefix}`,
     SAMPAN_S3_ENDPOINT: place.endpoint ?? "",
     SAMPAN_S3_ACCESS_KEY: place.credentials?.accessKeyId ?? "",
     SAMPAN_S3_SECRET_KEY: place.credentials?.secretAccessKey ?? "",
-    SAMPAN_GC_GRACE: "10s",
-    SAMPAN_TRASH_RETENTION: "7d",
-  });
-  t.after(() => registry.kill().then(() => rm(directory, { recursive: true })));
-  await registry.restart();
-  const bucket = new S3Objects(env, place, {});
-  t.after(() => bucket.close());
-  const objects = async () => (await bucket.list(`${prefix}blobs/`, null, 100)).keys;
-
-  const kept = signedImage(seededRandom(1), "library/app", "kept");
-  const purged = signedImage(seededRandom(2), "library/app", "purged");
-  // This project has no bin. Once its objects are gone, the collector has passed the earlier deletions.
-  const control = signedImage(seededRandom(3), "plain/app", "v1");
-  await registry.api("POST", "projects", {
-    project_name: "plain",
-    metadata: { trash_retention: "off" },
-  });
-  await pushSigned(registry, kept);
-  const ofKept = await objects();
-  for (const image of [purged, control]) await pushSigned(registry, image);
-  ok(ofKept.length > 0 && (await objects()).length > ofKept.length);
-
-  for (const { repository, digest } of [kept, purged, control]) {
-    await registry.send({ method: "DELETE", path: `/v2/${repository}/manifests/${digest}` });
-  }
-  await registry.api("DELETE", `projects/library/trash?digest=${purged.digest}`);
-  await waitFor("garbage collection", objects, {
-    until: (left) => left.length <= ofKept.length,
-    pollMs: 200,
-  });
-  deepEqual(await objects(), ofKept);
-  await rejects(pullSigned(registry, kept), /: 404/);
-
-  const restore = (reference: string) =>
-    registry.api("POST", "projects/library/trash/restore", {
-      repository: "library/app",
-      reference,
-    });
-  await restore(kept.tag);
-  await pullSigned(registry, kept);
-  await rejects(restore(purged.tag), /: 404/);
+  };
+  await checkRecycleBin(
+    t,
+    settings,
+    async () => (await bucket.list(`${prefix}blobs/`, null, 100)).keys,
+  );
 });

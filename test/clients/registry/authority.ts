@@ -2,6 +2,7 @@
 // Clients trust only the root.
 
 import { readFile, writeFile } from "node:fs/promises";
+import { isIP } from "node:net";
 import { join } from "node:path";
 import { run } from "../../harness/command.ts";
 import type { Need } from "../client.ts";
@@ -34,7 +35,8 @@ export async function issueCertificate(folder: string, name: string): Promise<Is
   const serves = ["keyUsage=critical,digitalSignature", "extendedKeyUsage=serverAuth"];
   await issue("root", null, { name: "Root of the suite", extensions: signs });
   await issue("issuing", "root", { name: "Issuing of the suite", extensions: signs });
-  await issue("server", "issuing", { name, extensions: [...serves, `subjectAltName=DNS:${name}`] });
+  const names = `subjectAltName=${isIP(name) ? "IP" : "DNS"}:${name}`;
+  await issue("server", "issuing", { name, extensions: [...serves, names] });
   const chain = [await readFile(at("server.pem")), await readFile(at("issuing.pem"))];
   await writeFile(at("chain.pem"), Buffer.concat(chain));
   return { authority: at("root.pem"), certificate: at("chain.pem"), key: at("server.key") };

@@ -31,6 +31,8 @@ export interface SeriesOptions {
    * phase.
    */
   readonly collect: boolean;
+  /** Further settings of the server, such as those of a blob store. */
+  readonly environment?: Readonly<Record<string, string>>;
 }
 
 export interface RoundReport {
@@ -214,6 +216,7 @@ class Series {
       password: this.#password,
       logFile: this.#layout.logFile,
       environment: {
+        ...this.#options.environment,
         ...(powerLoss ? powerLossEnvironment(this.#disk, ignored) : {}),
         ...(collect ? { SAMPAN_GC_GRACE: `${graceMs / 1000}s` } : {}),
       },

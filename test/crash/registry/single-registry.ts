@@ -10,7 +10,7 @@ import type { JobSeriesOptions, JobSeriesResult } from "./jobs.ts";
 import { Disconnected } from "./requests.ts";
 import { type Server, startServer } from "./server.ts";
 
-const password = "crash-test-password";
+export const password = "crash-test-password";
 
 /** Returns the failures. An exception is also one. */
 type Round = (directory: string, seed: number, notes: string[]) => Promise<string[]>;
@@ -51,6 +51,17 @@ export class Registry {
     const server = await startServer(this.#options);
     this.#running = { server, client: createClient(server.origin, password) };
     await server.ready();
+  }
+
+  get origin(): string {
+    return this.#running?.server.origin ?? "";
+  }
+
+  /** Returns the exit code. */
+  async stop(): Promise<number | null> {
+    const code = await this.#running?.server.stop();
+    await this.kill();
+    return code ?? null;
   }
 
   async kill(): Promise<void> {
