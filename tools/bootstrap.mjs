@@ -12,7 +12,8 @@ import { stagePackage } from "./package/stage.mjs";
 import { capture, say, withLock } from "./toolchain/run.mjs";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
-const bin = (name) => join(root, "node_modules", ".bin", name);
+// On Windows, the file in node_modules/.bin is a shell script.
+const tsc = join(root, "node_modules", "typescript", "bin", "tsc");
 
 const commands = {
   start: (args) => node(["packages/cli/bin/sampan.cjs", "up", ...args]),
@@ -30,6 +31,7 @@ const commands = {
   conformance: (args) => node(["test/dist/conformance/main.js", ...args]),
   soak: (args) => node(["tools/suites/main.mjs", "soak", ...args]),
   s3: (args) => node(["test/dist/s3/main.js", ...args]),
+  azure: (args) => node(["test/dist/azure/main.js", ...args]),
   postgres: (args) => node(["test/dist/postgres/main.js", ...args]),
   stalls: (args) => node(["test/dist/stalls/main.js", ...args]),
   bench: (args) => node(["bench/dist/main.js", ...args]),
@@ -55,6 +57,9 @@ if (name === "prepare") {
   await install();
   await Promise.all([compile(["tools"]), buildPortal()]);
   process.exitCode = await commands.release(args);
+} else if (process.platform !== "linux") {
+  const { whyLinuxIsNeeded } = await import("../packages/rocksdb/linux-only.mjs");
+  fail(whyLinuxIsNeeded(`npm run ${name}`));
 } else {
   // tools/suites builds once for all of its suites.
   const builds = name === "build" || process.env.SAMPAN_BUILT_CLONE !== root;
@@ -132,7 +137,7 @@ async function prepare() {
     fail("a global install from git needs a flag: npm install -g --install-links URL");
   }
   // Except for `npm pack` and a global install, npm has just installed the packages itself.
-  if (npmCommand === "pack" || !existsSync(bin("tsc"))) await install();
+  if (npmCommand === "pack" || !existsSync(tsc)) await install();
   say("building the package");
   // Types are checked by every other command. An install only needs the output.
   await compile(["packages/cli", "--noCheck"]);
@@ -242,7 +247,7 @@ function buildOptionalAddons(env) {
 }
 
 async function compile(tscArgs) {
-  await quiet(process.execPath, [bin("tsc"), "-b", ...tscArgs]);
+  await quiet(process.execPath, [tsc, "-b", ...tscArgs]);
   await quiet(process.execPath, [join(root, "tools", "bundle", "main.mjs")]);
 }
 

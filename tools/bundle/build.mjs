@@ -12,7 +12,7 @@ import {
   rmSync,
   writeFileSync,
 } from "node:fs";
-import { basename, join, relative } from "node:path";
+import { basename, join, relative, sep } from "node:path";
 import { rolldown } from "rolldown";
 import { archiveName, encodeArchive } from "../../packages/cli/bin/chunk-archive.cjs";
 import { bundleDirectory, inputsFile, root, stampOf } from "../../packages/cli/bin/compiled.cjs";
@@ -106,7 +106,7 @@ function workspaces(stamps) {
   return {
     name: "workspaces",
     load(id) {
-      const path = relative(root, id);
+      const path = relative(root, id).replaceAll(sep, "/");
       if (!/^packages\/[^/]+\/dist\//.test(path)) return null;
       // The stamp comes first, so that a change during the build makes the bundle stale.
       stamps.set(path, stampOf(path));

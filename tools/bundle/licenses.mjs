@@ -1,12 +1,12 @@
 // Collects the licences of the bundled libraries, in the format of the portal's licenses.txt.
 
 import { readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { join, sep } from "node:path";
 
 /** @param {readonly string[]} modules The paths of the bundled modules. */
 export function licenseTexts(modules) {
   const folders = modules.flatMap(
-    (path) => /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path) ?? [],
+    (path) => /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path.replaceAll(sep, "/")) ?? [],
   );
   const sections = new Set([...new Set(folders)].map(section).sort());
   return `# Licenses\n\nThe bundle contains these libraries.\n\n${[...sections].join("\n")}`;

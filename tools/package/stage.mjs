@@ -28,7 +28,7 @@ import { dirname, join } from "node:path";
  */
 
 const testPath =
-  /(^|\/)(testing|testdata|conformance)(\/|\.[^/]+$)|\.test\.[^/]+$|(^|\/)asan\.mjs$/;
+  /(^|[/\\])(testing|testdata|conformance)([/\\]|\.[^/\\]+$)|\.test\.[^/\\]+$|(^|[/\\])asan\.mjs$/;
 
 /** @param {string} root The clone, after `tsc -b`. */
 export function stagePackage(root) {

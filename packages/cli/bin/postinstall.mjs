@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { bundled, isClone } from "./compiled.cjs";
 
-// In a clone, `npm run build` compiles the addons.
-if (!isClone) {
+// In a clone, `npm run build` compiles the addons. They all need Linux.
+if (!isClone && process.platform === "linux") {
   await compile("env", "blobs will be sent without sendfile");
   await compile("p2p", "P2P transfers will need more CPU time");
   await compile("rocksdb", "the RocksDB addon will be built on first use");

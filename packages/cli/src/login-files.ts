@@ -38,12 +38,14 @@ export function loginPaths(environment: Terminal["environment"]): LoginPath[] {
   const podman = runtime
     ? join(runtime, "containers")
     : join("/run/containers", `${process.getuid?.() ?? 0}`);
+  // Other systems have no such directory, and on Windows any user could create it.
+  const hasRuntime = Boolean(runtime) || process.platform === "linux";
   const home = homeDirectory(environment);
   const config = environment["XDG_CONFIG_HOME"] || join(home, ".config");
   const docker = environment["DOCKER_CONFIG"] || join(home, ".docker");
   return [
     ...(explicit ? [{ path: explicit, kind: "explicit" } as const] : []),
-    { path: join(podman, "auth.json"), kind: "podman" },
+    ...(hasRuntime ? [{ path: join(podman, "auth.json"), kind: "podman" } as const] : []),
     { path: join(config, "containers", "auth.json"), kind: "podman" },
     { path: join(docker, "config.json"), kind: "docker" },
     { path: join(home, ".dockercfg"), kind: "legacy" },

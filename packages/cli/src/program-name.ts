@@ -57,8 +57,15 @@ function firstInPath(path: string): string | undefined {
   return path
     .split(delimiter)
     .filter((directory) => isAbsolute(directory) && basename(directory) !== ".bin")
-    .map((directory) => realPath(join(directory, "sampan")))
+    .map((directory) => realPath(join(directory, commandFile())))
     .find((found) => found !== null);
+}
+
+/** On Windows, npm installs a command as a script, not a link, and the package beside it. */
+function commandFile(): string {
+  return process.platform === "win32"
+    ? "node_modules/sampan/packages/cli/bin/sampan.cjs"
+    : "sampan";
 }
 
 function realPath(path: string): string | null {
@@ -70,5 +77,9 @@ function realPath(path: string): string | null {
 }
 
 export function shellWord(text: string): string {
-  return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+  if (/^[\w@%+=:,./-]+$/.test(text)) return text;
+  // The Windows command prompt knows only double quotes.
+  return process.platform === "win32"
+    ? `"${text.replaceAll('"', '""')}"`
+    : `'${text.replaceAll("'", "'\\''")}'`;
 }

@@ -4,6 +4,7 @@ import { randomUUID } from "node:crypto";
 import { mkdir, open, opendir, rename, rm, rmdir, stat, writeFile } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
 import { errorCode, errorMessage, IoError } from "@sampan/env";
+import { syncDirectory } from "@sampan/env/files";
 import { isAccessDenied } from "@sampan/oci/s3/errors";
 import { isBackupId } from "../layout.ts";
 import { isOnLocalDisk, SmallFiles } from "../small-files.ts";
@@ -119,14 +120,11 @@ export function createDirectoryDestination(directory: string): RangedDestination
         await syncFolder(join(folder, entry.name), depth + 1);
       }
     }
-    const handle = await unlessAbsent(open(folder, "r"));
     try {
-      await handle?.sync();
+      await unlessAbsent(syncDirectory(folder));
     } catch (error) {
       // Some network file systems cannot sync a directory.
       if (errorCode(error) !== "EINVAL" && errorCode(error) !== "ENOTSUP") throw error;
-    } finally {
-      await handle?.close();
     }
   }
 

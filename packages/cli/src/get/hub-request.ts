@@ -38,7 +38,8 @@ async function savedToken(environment: Terminal["environment"]): Promise<string>
   const { HOME, XDG_CACHE_HOME, HF_HOME, HF_TOKEN_PATH, HF_HUB_DISABLE_IMPLICIT_TOKEN } =
     environment;
   if (/^(1|on|yes|true)$/i.test(HF_HUB_DISABLE_IMPLICIT_TOKEN ?? "")) return "";
-  const cache = XDG_CACHE_HOME || (HOME && join(HOME, ".cache"));
+  const user = HOME || environment["USERPROFILE"];
+  const cache = XDG_CACHE_HOME || (user && join(user, ".cache"));
   const home = HF_HOME || (cache && join(cache, "huggingface"));
   const path = HF_TOKEN_PATH || (home && join(home, "token"));
   return path ? await readFile(path, "utf8").catch(() => "") : "";

@@ -1,7 +1,8 @@
 // Turns the flags and DFGET_* variables of `dfget` into a request, or a usage error.
 
-import { basename, join } from "node:path";
+import { basename, join, sep } from "node:path";
 import { err, ok, type Result } from "@sampan/env";
+import { isFileName } from "@sampan/env/files";
 import type { LogLevel } from "@sampan/env/node";
 import { parseBoolean, parseDuration, parseSize } from "@sampan/env/parse";
 import { type Dfget, parseFileDigest, parseIncludes, signatureOf } from "@sampan/server/dfget";
@@ -199,12 +200,13 @@ function outputOf(given: string | undefined, url: URL, isDirectory: boolean): st
   if (given === "" || given === "-") {
     throw new CommandFailure("--output needs a path; standard output is not supported", 2);
   }
-  if (given !== undefined && (isDirectory || !given.endsWith("/"))) return given;
+  const isInFolder = given === undefined || given.endsWith("/") || given.endsWith(sep);
+  if (given !== undefined && (isDirectory || !isInFolder)) return given;
   if (isDirectory) {
     throw new CommandFailure("the URL names a directory; say where to save it with --output", 2);
   }
   const name = decodeOrKeep(url.pathname.slice(url.pathname.lastIndexOf("/") + 1));
-  if (/^\.*$|[/\p{Cc}]/u.test(name)) {
+  if (/^\.*$/.test(name) || !isFileName(name)) {
     throw new CommandFailure("the URL does not end with a file name; give one with --output", 2);
   }
   return join(given ?? ".", name);

@@ -79,6 +79,7 @@ export function addSetup(agent: Command, terminal: Terminal): void {
       if (options.untilStopped === true && (name === "stargz" || options.partialPulls === true)) {
         throw new CommandFailure("--until-stopped cannot be used for lazy or partial pulls", 2);
       }
+      requireLocalRuntime(name, options);
       const runtime = runtimes[name];
       if (runtime !== undefined) await setUp(terminal, runtime, options);
     });
@@ -136,6 +137,20 @@ export function checkUnusedOptions(
   if (name === "containerd" || name === "docker") {
     warnUnused(terminal, { "--registry": registry, "--user": user }, when);
   }
+}
+
+/**
+ * On macOS and Windows, a runtime and its files are in a virtual machine. A named file can still be
+ * changed, and so can podman's, which skopeo reads.
+ */
+function requireLocalRuntime(name: string, { config, dryRun, undo }: SetupOptions): void {
+  if (process.platform === "linux" || name === "podman") return;
+  if (config !== undefined || dryRun === true || undo === true) return;
+  const where = process.platform === "win32" ? "WSL distribution" : "virtual machine";
+  throw new CommandFailure(
+    `agent setup ${name} needs Linux. Install Sampan in the ${where} or on the Linux machine ` +
+      `that runs ${name}, join it to the swarm, and run there: sudo sampan agent setup ${name}`,
+  );
 }
 
 function parseMirror(text: string): string {

@@ -60,7 +60,8 @@ async function readPasswordFile(settings: ConnectionSettings, server: Server): P
   const { passwordFile, address, user } = settings;
   const file = passwordFile === null ? null : await stat(passwordFile).catch(() => null);
   if (passwordFile !== null && file !== null) {
-    if ((file.mode & 0o077) !== 0) {
+    // Windows has access lists instead of modes, so libpq skips this check there too.
+    if (process.platform !== "win32" && (file.mode & 0o077) !== 0) {
       throw invalid(`others can access the password file ${passwordFile}; run chmod 600 on it`);
     }
     const found = findPassword(await readSetting("passfile", passwordFile), settings, server);

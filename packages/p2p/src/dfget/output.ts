@@ -1,8 +1,9 @@
 // Checks the path that a download is written to, and gives a finished file that name.
 
-import { type FileHandle, link, lstat, open, rename } from "node:fs/promises";
+import { type FileHandle, link, lstat, rename } from "node:fs/promises";
 import { dirname } from "node:path";
 import { errorCode, errorMessage, IoError } from "@sampan/env";
+import { syncDirectory } from "@sampan/env/files";
 
 const readChunkBytes = 1024 * 1024;
 
@@ -47,9 +48,7 @@ export async function publish(file: string, output: string, overwrite: boolean):
     await rename(file, output);
   }
   // Some filesystems cannot sync a directory. A power failure may then lose only the new name.
-  const directory = await open(dirname(output)).catch(() => null);
-  await directory?.sync().catch(() => {});
-  await directory?.close();
+  await syncDirectory(dirname(output)).catch(() => {});
 }
 
 export const freeSpace = "free some space, or choose another output";

@@ -2,6 +2,7 @@
 // download. The server chooses the names, so each path is checked.
 
 import { err, IoError, ok, type Result } from "@sampan/env";
+import { isFileName } from "@sampan/env/files";
 import type { Refusal } from "../source/source.ts";
 import { decodeUrlPart, parseFileRequest, redactUrl, refusal } from "./file-request.ts";
 import type { DirectoryEntry, FileRequest, FileSource } from "./file-source.ts";
@@ -148,7 +149,7 @@ export function isSafePath(path: string): boolean {
 }
 
 function isSafeName(name: string): boolean {
-  return !["", ".", ".."].includes(name) && !/[/\\\p{Cc}\p{Cs}]/u.test(name);
+  return isFileName(name) && !/[\\\p{Cs}]/u.test(name);
 }
 
 export function unsafeName(name: string): string {

@@ -1,9 +1,10 @@
 // Key and certificate files. Only their owner can read them, and a write survives a power failure
 // once it has resolved.
 
-import { mkdir, open, readFile, rename, rm } from "node:fs/promises";
+import { mkdir, open, readFile, rename, rm, rmdir } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
 import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
+import { syncDirectory } from "@sampan/env/files";
 
 export type Files<Name extends string> = Readonly<Record<Name, string>>;
 
@@ -61,6 +62,8 @@ export async function createDirectory(
     for (const [name, text] of Object.entries(files)) await writeSynced(join(draft, name), text);
     await syncDirectory(draft);
     try {
+      // Windows cannot rename over a directory, even an empty one.
+      if (process.platform === "win32") await rmdir(directory).catch(unlessAbsent);
       await rename(draft, directory);
     } catch (error) {
       await rm(draft, { recursive: true });
@@ -70,6 +73,10 @@ export async function createDirectory(
     await syncDirectory(dirname(draft));
     return true;
   });
+}
+
+function unlessAbsent(error: unknown): void {
+  if (errorCode(error) !== "ENOENT") throw error;
 }
 
 async function readIfThere(path: string): Promise<string | null> {
@@ -88,15 +95,6 @@ async function writeSynced(path: string, text: string): Promise<void> {
     await file.sync();
   } finally {
     await file.close();
-  }
-}
-
-async function syncDirectory(path: string): Promise<void> {
-  const directory = await open(path, "r");
-  try {
-    await directory.sync();
-  } finally {
-    await directory.close();
   }
 }
 

@@ -7,9 +7,10 @@
 // start. Deletions and refusals are synced, so that refused content does not come back.
 
 import { createHash } from "node:crypto";
-import { mkdir, open, readdir, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdir, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { errorCode, errorMessage, type Log } from "@sampan/env";
+import { syncDirectory } from "@sampan/env/files";
 
 export interface RecordStore<Item> {
   /** The records of earlier processes. */
@@ -62,7 +63,7 @@ export async function openRecordFiles<Item>(
     for (const [key, record] of changes) {
       await attempt(write(join(directory, nameOf(key)), record));
     }
-    if (changes.some(([, record]) => record === null)) await attempt(sync(directory));
+    if (changes.some(([, record]) => record === null)) await attempt(syncDirectory(directory));
     if (failures.length === 0) return;
     log.warn("cannot save records in the cache", { directory, reason: errorMessage(failures[0]) });
   };
@@ -95,11 +96,6 @@ export async function* readRecordFiles<Item>(
     const isIntact = record !== null && nameOf(format.keyOf(record)) === name;
     yield { path, record: isIntact ? record : null };
   }
-}
-
-async function sync(directory: string): Promise<void> {
-  const handle = await open(directory, "r");
-  await handle.sync().finally(() => handle.close());
 }
 
 function nameOf(key: string): string {

@@ -35,9 +35,10 @@
 import { access, mkdir, readdir, readFile, stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { err, errorCode, errorMessage, type Log, ok, type Result } from "@sampan/env";
+import { syncDirectory } from "@sampan/env/files";
 import { claimsName } from "@sampan/registry/blobs";
 import { acquireLock, describeHolder, type Lock, readHolder } from "./directory-lock.ts";
-import { syncDirectory, syncNamesAbove, writeFileDurably } from "./durable-file.ts";
+import { syncNamesAbove, writeFileDurably } from "./durable-file.ts";
 import { keepFileOwner } from "./file-owner.ts";
 import { lockInKernel } from "./kernel-lock.ts";
 
@@ -122,7 +123,7 @@ async function lockDirectory(log: Log, path: string): Promise<Result<Lock, strin
     const holder = await readHolder(file);
     return err(holder === null ? "another process" : describeHolder(holder));
   }
-  if (kernel.type === "unavailable") {
+  if (kernel.type === "unavailable" && process.platform === "linux") {
     const { reason } = kernel;
     log.warn("cannot lock the data directory against other containers", { path, reason });
   }

@@ -3,6 +3,7 @@
 import { open, rename } from "node:fs/promises";
 import { dirname } from "node:path";
 import { errorCode } from "@sampan/env";
+import { syncDirectory } from "@sampan/env/files";
 
 /** Replaces the file atomically: a crash leaves either the old content or the new. */
 export async function writeFileDurably(path: string, content: string | Uint8Array): Promise<void> {
@@ -16,16 +17,6 @@ export async function writeFileDurably(path: string, content: string | Uint8Arra
   }
   await rename(draft, path);
   await syncDirectory(dirname(path));
-}
-
-/** Makes the directory's entries durable. */
-export async function syncDirectory(path: string): Promise<void> {
-  const directory = await open(path, "r");
-  try {
-    await directory.sync();
-  } finally {
-    await directory.close();
-  }
 }
 
 /**

@@ -165,8 +165,8 @@ const lock: AcquireLock = async (path) => {
     return held.ok ? held : err(`another dfget (process ${held.error.pid} on ${held.error.host})`);
   } catch (error) {
     // The lock needs hard links, which FAT and some network filesystems lack. Downloads stay
-    // correct without it (p2p/dfget/partial-file.ts).
-    if (!["EPERM", "ENOTSUP", "ENOSYS"].includes(errorCode(error) ?? "")) throw error;
+    // correct without it (p2p/dfget/partial-file.ts). Windows reports the lack as EISDIR.
+    if (!["EPERM", "ENOTSUP", "ENOSYS", "EISDIR"].includes(errorCode(error) ?? "")) throw error;
     return { ok: true, value: { release: async () => {} } };
   }
 };

@@ -28,6 +28,7 @@ export interface TemporaryPeer {
 
 const prefix = "sampan-dfget-";
 const lockName = "owner";
+const removeRetriesMax = 5;
 
 /** `rate` limits the download from other nodes, in bytes per second. */
 export async function startTemporaryPeer(
@@ -52,7 +53,8 @@ export async function startTemporaryPeer(
   const close = async (): Promise<void> => {
     stop.abort();
     await running;
-    await rm(directory, { recursive: true, force: true });
+    // On Windows, a virus scanner may have a new file open for a moment.
+    await rm(directory, { recursive: true, force: true, maxRetries: removeRetriesMax });
   };
   try {
     await acquireLock(join(directory, lockName));
@@ -88,7 +90,8 @@ async function removeAbandoned(): Promise<void> {
     const directory = join(tmpdir(), name);
     try {
       const found = await lstat(directory);
-      if (!found.isDirectory() || found.uid !== process.geteuid?.()) continue;
+      // Windows has no user IDs, and a temporary directory for each user.
+      if (!found.isDirectory() || found.uid !== (process.geteuid?.() ?? found.uid)) continue;
       // A directory without a lock belongs to a peer that is starting.
       await lstat(join(directory, lockName));
       const lock = await acquireLock(join(directory, lockName));

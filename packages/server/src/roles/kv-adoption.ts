@@ -8,6 +8,7 @@
 import { access, mkdir, rename } from "node:fs/promises";
 import { join } from "node:path";
 import { type Env, err, errorCode, ok, type Result } from "@sampan/env";
+import { syncDirectory } from "@sampan/env/files";
 import { adoptEmbeddedStore, openClusterId } from "@sampan/kv/adopt";
 import { openRocksEngine } from "@sampan/kv/engine/rocksdb";
 import {
@@ -17,7 +18,6 @@ import {
   readFormat,
   writeFormat,
 } from "../data-directory/data-directory.ts";
-import { syncDirectory } from "../data-directory/durable-file.ts";
 import { nameOfCluster, writeClusterNote } from "../storage/cluster-note.ts";
 import { explainStore } from "../storage/local-store.ts";
 

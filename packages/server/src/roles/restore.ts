@@ -13,6 +13,7 @@ import { join } from "node:path";
 import { type BackupReader, openBackup, openDestination } from "@sampan/backup";
 import type { BlobItem, FileItem } from "@sampan/backup/source";
 import { type Env, err, errorCode, errorMessage, IoError, ok, type Result } from "@sampan/env";
+import { syncDirectory } from "@sampan/env/files";
 import { formatVersion, readConfiguration } from "@sampan/registry/meta";
 import {
   beginRestore,
@@ -32,7 +33,7 @@ import { Closers } from "../closers.ts";
 import type { BackupAccess } from "../config/backup.ts";
 import type { Config } from "../config/config.ts";
 import type { DataDirectory, DataDirectoryOptions } from "../data-directory/data-directory.ts";
-import { syncDirectory, writeFileDurably } from "../data-directory/durable-file.ts";
+import { writeFileDurably } from "../data-directory/durable-file.ts";
 import { type CheckedBackup, checkBackup } from "../restore/check-backup.ts";
 import { checkHasBlobs, checkSpace, markerToResume } from "../restore/check-target.ts";
 import { openBlobStore } from "../storage/blob-store.ts";

@@ -4,8 +4,8 @@
 import { mkdir, open, readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { errorCode, errorMessage, IoError } from "@sampan/env";
+import { syncDirectory } from "@sampan/env/files";
 import { type ClaimList, claimsName, isClaimId } from "@sampan/registry/blobs";
-import { syncDirectory } from "../data-directory/durable-file.ts";
 
 export function directoryClaims(blobs: string): ClaimList {
   const directory = join(blobs, claimsName);

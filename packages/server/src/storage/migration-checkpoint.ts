@@ -9,7 +9,7 @@
 import { mkdir, rename, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { errorCode, errorMessage, IoError, type Log } from "@sampan/env";
-import { syncDirectory } from "../data-directory/durable-file.ts";
+import { syncDirectory } from "@sampan/env/files";
 import { holdsAnything } from "./cluster-note.ts";
 import type { Records } from "./records.ts";
 

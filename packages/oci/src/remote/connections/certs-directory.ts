@@ -24,9 +24,11 @@ const filesMax = 64;
 
 /** Returns the `certs.d` directories of podman and Docker, in podman's order of precedence. */
 export function standardCertsDirs(variables: NodeJS.ProcessEnv = process.env): string[] {
-  const { HOME, XDG_CONFIG_HOME } = variables;
+  const { USERPROFILE, HOME = USERPROFILE, XDG_CONFIG_HOME } = variables;
   const config = XDG_CONFIG_HOME || (HOME ? join(HOME, ".config") : "");
   const own = config === "" ? [] : [join(config, "containers/certs.d")];
+  // On Windows, any user can create \etc.
+  if (process.platform === "win32") return own;
   return [...own, "/etc/containers/certs.d", "/etc/docker/certs.d"];
 }
 

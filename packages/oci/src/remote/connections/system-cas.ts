@@ -2,7 +2,7 @@
 // this reads the files of the common distributions, as Go (and therefore docker) does.
 
 import { readdirSync, readFileSync, statSync } from "node:fs";
-import { join } from "node:path";
+import { delimiter, join } from "node:path";
 import { rootCertificates } from "node:tls";
 import { isWholePem } from "@sampan/env/parse";
 
@@ -26,7 +26,7 @@ const directoryFilesMax = 2_048;
  */
 export function readSystemCas(variables: NodeJS.ProcessEnv = process.env): string[] {
   const { SSL_CERT_DIR, NODE_OPTIONS = "" } = variables;
-  const files = (SSL_CERT_DIR ? SSL_CERT_DIR.split(":") : directories).flatMap(filesIn);
+  const files = (SSL_CERT_DIR ? SSL_CERT_DIR.split(delimiter) : unix(directories)).flatMap(filesIn);
   const paths = new Set([...bundlesOf(variables), ...files]);
   // With this option, the operator has told Node not to trust its built-in CAs.
   const isSystemOnly = [...process.execArgv, NODE_OPTIONS].join().includes("--use-openssl-ca");
@@ -39,8 +39,13 @@ export function readSystemCas(variables: NodeJS.ProcessEnv = process.env): strin
 }
 
 function bundlesOf({ SSL_CERT_FILE, NODE_EXTRA_CA_CERTS }: NodeJS.ProcessEnv): string[] {
-  const bundle = SSL_CERT_FILE || bundleFiles.find(isSmallFile);
+  const bundle = SSL_CERT_FILE || unix(bundleFiles).find(isSmallFile);
   return [bundle, NODE_EXTRA_CA_CERTS].flatMap((path) => path || []);
+}
+
+/** On Windows, any user can create \etc, and could put a CA there. */
+function unix(paths: readonly string[]): readonly string[] {
+  return process.platform === "win32" ? [] : paths;
 }
 
 export interface SystemCas {
