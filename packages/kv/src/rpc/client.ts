@@ -18,6 +18,7 @@ import { drained } from "./drained.ts";
 import { plainError } from "./lost-connection.ts";
 import { methodsOf } from "./routes.ts";
 import type { RpcAddress } from "./server.ts";
+import { omitAddressesFromServerNames } from "./server-name.ts";
 
 export interface CallOptions {
   /** Cancels the call when aborted. The server may or may not have executed it. */
@@ -112,6 +113,7 @@ const reconnects = {
 
 function credentialsOf(tls: TlsIdentity | undefined): ChannelCredentials {
   if (tls === undefined) return credentials.createInsecure();
+  omitAddressesFromServerNames();
   const buffer = (bytes: Uint8Array | undefined) =>
     bytes === undefined ? null : Buffer.from(bytes);
   return credentials.createSsl(

@@ -22,6 +22,7 @@ import { repairableCodes, repairHead } from "./connections/repair-head.ts";
 import { guardRequest } from "./connections/socket-errors.ts";
 import {
   createContextFor,
+  serverNameFor,
   systemContext,
   type TlsContext,
   type TlsOptions,
@@ -261,7 +262,7 @@ function open(
     given.headers = { ...headers, ...route.proxy.headers, host: url.host };
     if (server.protocol === "https:") given.secureContext = systemContext();
     // By default the TLS server name is taken from the Host header.
-    given.servername = isIP(hostOf(server)) === 0 ? server.hostname : "";
+    given.servername = serverNameFor(hostOf(server));
   } else {
     given.cancelled = AbortSignal.any([stalled, signal].filter((each) => each !== undefined));
   }

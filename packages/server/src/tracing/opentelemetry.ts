@@ -25,7 +25,10 @@ import { renewingExporter } from "./renewing-exporter.ts";
 const exporters = {
   "http/protobuf": () => import("@opentelemetry/exporter-trace-otlp-proto"),
   "http/json": () => import("@opentelemetry/exporter-trace-otlp-http"),
-  grpc: () => import("@opentelemetry/exporter-trace-otlp-grpc"),
+  async grpc() {
+    (await import("@sampan/kv/rpc/server-name")).omitAddressesFromServerNames();
+    return import("@opentelemetry/exporter-trace-otlp-grpc");
+  },
 };
 type Protocol = keyof typeof exporters;
 

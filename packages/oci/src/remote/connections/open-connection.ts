@@ -9,7 +9,7 @@ import { IoError } from "@sampan/env";
 import { checkLiteral, connectionMessage, guardedLookup } from "../http-client.ts";
 import { hostOf, type ProxyServer, proxyFor, refusalOf } from "./proxy-settings.ts";
 import { guardRequest, ignoreLateErrors } from "./socket-errors.ts";
-import { systemContext } from "./tls-settings.ts";
+import { serverNameFor, systemContext } from "./tls-settings.ts";
 
 /**
  * Connects to the host of an `https://` URL. Throws IoError `forbidden` or `unreachable`. The signal
@@ -64,7 +64,7 @@ async function throughProxy(
   const secure = () => ({
     ...options,
     secureContext: systemContext(),
-    servername: hostOf(proxy.url),
+    servername: serverNameFor(hostOf(proxy.url)),
   });
   const request =
     proxy.url.protocol === "https:"

@@ -5,7 +5,7 @@ import https from "node:https";
 import { isIP } from "node:net";
 import { hostOf, proxyFor } from "./proxy-settings.ts";
 import { guardRequest } from "./socket-errors.ts";
-import { systemContext } from "./tls-settings.ts";
+import { serverNameFor, systemContext } from "./tls-settings.ts";
 
 /** Methods that Node's agents and requests use on each other, but that its types omit. */
 interface Pool {
@@ -61,7 +61,7 @@ class RoutingAgent extends https.Agent {
     const secure = { ...options, secureContext: systemContext() };
     // The result of `viaHttpProxy` is already addressed to the proxy, but has the server's Host.
     if (request.path.startsWith("http://")) {
-      this.#direct.addRequest(request, { ...secure, servername: isIP(host) === 0 ? host : "" });
+      this.#direct.addRequest(request, { ...secure, servername: serverNameFor(host) });
       return;
     }
     const proxy = await proxyFor(url);

@@ -3,6 +3,7 @@
 // share the resulting TLS contexts.
 
 import { createHash } from "node:crypto";
+import { isIP } from "node:net";
 import { createSecureContext, type SecureContext } from "node:tls";
 import { type Clock, errorMessage, IoError } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
@@ -136,4 +137,12 @@ function buildContext(settings: HostCertificates, host: string): SecureContext {
     const what = `the client certificate or key for ${host} is invalid: ${errorMessage(error)}`;
     throw new IoError("unreachable", what);
   }
+}
+
+/**
+ * Returns the `servername` option of an HTTPS request to `host`. An IP address is not a valid server name
+ * (RFC 6066). With an empty one, Node sends none and verifies the certificate against the address.
+ */
+export function serverNameFor(host: string): string {
+  return isIP(host) === 0 ? host : "";
 }
