@@ -11,6 +11,7 @@ import { borrowSnapshot } from "../borrow.ts";
 import { type Database, open } from "../database.ts";
 import type { OpenOptions } from "../options.ts";
 import { type Borrower, startBorrower } from "./borrower.ts";
+import { readFiles, writeFiles } from "./portable-files.ts";
 import { families, numbered, openIn, put, rest, untilNoSnapshots } from "./world.ts";
 
 const [name = "", directory = ""] = process.argv.slice(2);
@@ -322,6 +323,9 @@ const scenarios: Record<string, () => Promise<void>> = {
     while (!readdirSync(path).some(isInWal)) await setTimeout(10);
     process.kill(process.pid, "SIGKILL");
   },
+
+  "write files of every kind": () => writeFiles(directory),
+  "read files of every kind": async () => void print(await readFiles(directory)),
 
   "no space for a write": () => failDisk("28 write", false),
   "no space for a synced write": () => failDisk("28 write", true),

@@ -12,7 +12,7 @@ export interface Ended {
 }
 
 interface ScenarioOptions {
-  readonly environment?: Record<string, string>;
+  readonly environment?: NodeJS.ProcessEnv;
   readonly execArgv?: readonly string[];
   /** Kills the child once it has printed this many lines. */
   readonly killAfterLines?: number;
