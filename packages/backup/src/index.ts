@@ -6,6 +6,7 @@ export { type ListedBackup, listBackups } from "./catalog.ts";
 export { type CreateOptions, type CreateResult, createBackup } from "./create.ts";
 export type { Destination, RangedDestination } from "./destinations/destination.ts";
 export {
+  type AzureDestinationOptions,
   type DestinationOptions,
   openDestination,
   type S3DestinationOptions,

@@ -1,7 +1,7 @@
 // Finds one blob or record in a destination, to repair the source.
 
 import { type Env, errorCode } from "@sampan/env";
-import { isAccessDenied } from "@sampan/oci/s3/errors";
+import { isAccessDenied } from "@sampan/oci/objects";
 import { listBackups } from "./catalog.ts";
 import type { Destination } from "./destinations/destination.ts";
 import { blobPath } from "./layout.ts";

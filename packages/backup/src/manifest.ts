@@ -4,7 +4,7 @@
 import { timingSafeEqual } from "node:crypto";
 import { errorCode, IoError } from "@sampan/env";
 import { computeDigest, parseDigest } from "@sampan/oci/model";
-import { isAccessDenied } from "@sampan/oci/s3/errors";
+import { isAccessDenied } from "@sampan/oci/objects";
 import { type ChunkList, isChunkList, isPart, storedBytes } from "./chunks.ts";
 import { type Destination, readWhole } from "./destinations/destination.ts";
 import { deriveKeys, encryptionScheme, type Keys } from "./encryption.ts";

@@ -1,7 +1,7 @@
 // Reads the whole of a backup and reports everything that is missing or damaged.
 
 import { type Env, IoError } from "@sampan/env";
-import { isAccessDenied } from "@sampan/oci/s3/errors";
+import { isAccessDenied } from "@sampan/oci/objects";
 import {
   afterBatches,
   blobsIn,

@@ -18,6 +18,7 @@ const loadedOnFirstUse = [
   "/scanner/dist/detectors/",
   "/trust/dist/notation/",
   "/node_modules/@aws-sdk/",
+  "/node_modules/@azure/",
   "/node_modules/@fastify/fast-json-stringify-compiler/",
   "/node_modules/@grpc/",
   "/node_modules/@sigstore/",

@@ -11,7 +11,7 @@ const removalsAtOnce = 64;
 export type ReadableSize = number | null | "denied";
 
 export interface Destination {
-  /** The directory or `s3://` URL, for messages. */
+  /** The directory or URL, for messages. */
   readonly name: string;
   /** Creates or replaces a file. It appears whole or not at all, also if `content` throws. */
   write(path: string, content: Uint8Array | SizedStream): Promise<void>;

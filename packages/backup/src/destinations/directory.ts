@@ -5,7 +5,7 @@ import { mkdir, open, opendir, rename, rm, rmdir, stat, writeFile } from "node:f
 import { dirname, join, resolve } from "node:path";
 import { errorCode, errorMessage, IoError } from "@sampan/env";
 import { syncDirectory } from "@sampan/env/files";
-import { isAccessDenied } from "@sampan/oci/s3/errors";
+import { isAccessDenied } from "@sampan/oci/objects";
 import { isBackupId } from "../layout.ts";
 import { isOnLocalDisk, SmallFiles } from "../small-files.ts";
 import type {

@@ -116,7 +116,11 @@ export interface Objects {
   /** Uploads a part and returns its ETag, an opaque text that names exactly these bytes. */
   putPart(key: string, part: Part): Promise<string>;
   /** Joins the parts into a new object. Fails with `not-found` if the service no longer has them. */
-  complete(key: string, uploadId: string, parts: readonly { readonly etag: string }[]): Promise<void>;
+  complete(
+    key: string,
+    uploadId: string,
+    parts: readonly { readonly etag: string }[],
+  ): Promise<void>;
   /** Lets the service free the parts. Idempotent. */
   abort(key: string, uploadId: string): Promise<void>;
   /** Returns the multipart uploads of this key whose parts stay until they are aborted. */

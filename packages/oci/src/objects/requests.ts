@@ -35,7 +35,10 @@ export async function deleteEach(objects: Objects, keys: readonly string[]): Pro
 }
 
 /** Returns the first `limit` keys, and fewer only if there are no more. */
-export async function firstKeys(pages: AsyncIterable<ObjectKeys>, limit: number): Promise<ObjectKeys> {
+export async function firstKeys(
+  pages: AsyncIterable<ObjectKeys>,
+  limit: number,
+): Promise<ObjectKeys> {
   const keys: string[] = [];
   for await (const page of pages) {
     keys.push(...page.keys);

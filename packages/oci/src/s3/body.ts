@@ -4,17 +4,8 @@
 import { createHash } from "node:crypto";
 import { Readable } from "node:stream";
 import { crc32 } from "node:zlib";
-
-/** A body is written in chunks of at most this size; each chunk that leaves resets the idle timer. */
-const chunkBytes = 256 * 1024;
-
-export interface ChunkedBody {
-  readonly byteLength: number;
-  /** Every call yields the same bytes. */
-  chunks(): AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
-}
-
-export type S3Body = Uint8Array | ChunkedBody;
+import type { ChunkedBody, ObjectBody } from "../objects/objects.ts";
+import { chunked } from "../objects/requests.ts";
 
 /** Carries a body through the SDK, which would not retry a stream. client.ts opens it for each attempt. */
 export class BodyPlaceholder {
@@ -37,11 +28,11 @@ export interface BodyFields {
 }
 
 export async function bodyFields(
-  body: S3Body,
+  body: ObjectBody,
   { hasCrc, isSigned }: { readonly hasCrc: boolean; readonly isSigned: boolean },
 ): Promise<BodyFields> {
   const { byteLength } = body;
-  const source = body instanceof Uint8Array ? { byteLength, chunks: () => split(body) } : body;
+  const source = chunked(body);
   const sha256 = isSigned ? createHash("sha256") : null;
   const md5 = hasCrc ? null : createHash("md5");
   let crc = 0;
@@ -67,10 +58,4 @@ export function sendBody<T>(body: ChunkedBody, send: (stream: Readable) => Promi
     stream.on("error", reject);
     send(stream).then(resolve, reject);
   });
-}
-
-function* split(bytes: Uint8Array): Generator<Uint8Array> {
-  for (let start = 0; start < bytes.byteLength; start += chunkBytes) {
-    yield bytes.subarray(start, start + chunkBytes);
-  }
 }

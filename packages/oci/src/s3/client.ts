@@ -4,6 +4,8 @@
 
 import { S3Client } from "@aws-sdk/client-s3";
 import { type Env, inSpan, type Tracer } from "@sampan/env";
+import { connectionsMax, type RequestOptions } from "../objects/objects.ts";
+import type { RetryOptions } from "../objects/retries.ts";
 import { createHttpAgent } from "../remote/connections/sdk-transport.ts";
 import {
   createHttpsAgent,
@@ -12,12 +14,10 @@ import {
   viaHttpProxy,
 } from "../remote/index.ts";
 import { BodyPlaceholder, sendBody } from "./body.ts";
-import { createRetries, type RetryOptions } from "./retries.ts";
+import { createRetries } from "./retries.ts";
 import { followSharedCredentials } from "./shared-credentials.ts";
 
 const connectTimeoutMs = 5_000;
-/** Per client. A pull holds one connection for as long as it lasts. */
-const connectionsMax = 1_024;
 
 export interface S3Credentials {
   readonly accessKeyId: string;
@@ -46,10 +46,8 @@ export interface S3Target {
   readonly encryption?: S3Encryption | undefined;
 }
 
-export interface ClientOptions extends RetryOptions {
+export interface ClientOptions extends RetryOptions, Pick<RequestOptions, "aroundAttempt"> {
   readonly idleTimeoutMs: number;
-  /** Wraps each attempt, up to the response's headers. An `IoError` that it throws is not retried. */
-  readonly aroundAttempt?: <T>(attempt: () => Promise<T>) => Promise<T>;
 }
 
 export function createClient(env: Env, target: S3Target, options: ClientOptions): S3Client {

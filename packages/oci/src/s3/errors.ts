@@ -1,26 +1,14 @@
 // Maps S3 and network errors to the blob store's error codes.
 
-import { errorCode, errorMessage, IoError } from "@sampan/env";
+import { IoError } from "@sampan/env";
+import {
+  readFailure as readS3Failure,
+  rejectedKeyNames,
+  type RequestFailure as S3Failure,
+} from "../objects/failure.ts";
 
-/** The details of one failed request. */
-export interface S3Failure {
-  /** The error name from S3 or the SDK: `NoSuchKey`, `SlowDown`, `CredentialsProviderError`. */
-  readonly name: string;
-  /** The HTTP status, or null if there was no response. */
-  readonly status: number | null;
-  readonly message: string;
-}
-
-export function readS3Failure(error: unknown): S3Failure {
-  const name = stringOf(error, "name") ?? stringOf(error, "Code") ?? "Error";
-  const system = errorCode(error);
-  const text = errorMessage(error);
-  return {
-    name: name === "Error" || name === "AggregateError" ? (system ?? name) : name,
-    status: statusOf(error),
-    message: text === "" || text === name ? "" : text,
-  };
-}
+export { isAccessDenied } from "../objects/failure.ts";
+export { readS3Failure, type S3Failure };
 
 /**
  * `what` names the operation, like `put blob ab/…`. Throttling, an unreachable service and a
@@ -47,14 +35,6 @@ function detailOf({ name, status, message }: S3Failure): string {
 /** Each service has its own error name for full storage. AWS has none. */
 const fullNames = ["QuotaExceeded", "XMinioStorageFull", "InsufficientStorage", "StorageFull"];
 
-/** A key may be rejected only until its rotation is complete. */
-const rejectedKeyNames = [
-  "InvalidAccessKeyId",
-  "SignatureDoesNotMatch",
-  "ExpiredToken",
-  "InvalidToken",
-];
-
 function codeOf({ name, status, message }: S3Failure): string {
   if (status === 404 && absentNames.includes(name)) return "not-found";
   if (status === 416) return "corrupt";
@@ -69,22 +49,7 @@ const absentNames = ["NoSuchKey", "NoSuchUpload", "NotFound"];
 
 /** Returns true if the object or upload does not exist. A missing bucket or user does not count. */
 export function isAbsent(error: unknown): boolean {
-  return statusOf(error) === 404 && absentNames.includes(readS3Failure(error).name);
-}
-
-const deniedFileCodes: readonly (string | null)[] = ["EACCES", "EPERM", "ENOKEY"];
-/** These concern the request, and say nothing about the object. */
-const requestNames = [...rejectedKeyNames, "RequestTimeout", "RequestTimeTooSkewed"];
-
-/**
- * Returns true if a read was refused, as for the permissions, encryption key or storage class of an
- * object or a file. Unlike an outage, that lasts until an operator acts. The bytes may be intact.
- */
-export function isAccessDenied(error: unknown): boolean {
-  if (error instanceof IoError) return isAccessDenied(error.cause);
-  if (deniedFileCodes.includes(errorCode(error))) return true;
-  const { name, status } = readS3Failure(error);
-  return (status === 400 || status === 403) && !requestNames.includes(name);
+  return readS3Failure(error).status === 404 && absentNames.includes(readS3Failure(error).name);
 }
 
 /** How services reject a header that they do not support. Google leaves it out of the signature. */
@@ -105,7 +70,7 @@ export function mayRejectFeature(error: unknown): boolean {
 
 /** Returns true if the service may lack the operation, as Google lacks `DeleteObjects`. */
 export function mayLackOperation(error: unknown): boolean {
-  const status = statusOf(error);
+  const status = readS3Failure(error).status;
   return status !== null && [400, 403, 404, 405, 501].includes(status);
 }
 
@@ -115,18 +80,4 @@ export function lacksOperation(error: unknown): boolean {
   if (status === 405 || status === 501) return true;
   if (status === 400 && ["InvalidRequest", "InvalidArgument"].includes(name)) return true;
   return /NotImplemented|NotSupported|Unsupported/.test(name);
-}
-
-function statusOf(error: unknown): number | null {
-  if (typeof error !== "object" || error === null || !("$metadata" in error)) return null;
-  const metadata = error.$metadata;
-  if (typeof metadata !== "object" || metadata === null) return null;
-  if (!("httpStatusCode" in metadata)) return null;
-  return typeof metadata.httpStatusCode === "number" ? metadata.httpStatusCode : null;
-}
-
-function stringOf(error: unknown, field: string): string | null {
-  if (typeof error !== "object" || error === null) return null;
-  const value: unknown = Object.getOwnPropertyDescriptor(error, field)?.value;
-  return typeof value === "string" ? value : null;
 }

@@ -8,35 +8,21 @@ import {
   type ListObjectsV2CommandInput,
   type S3Client,
 } from "@aws-sdk/client-s3";
-import { IoError } from "@sampan/env";
-
-/** A listing fails after this many empty pages in a row. */
-const emptyPagesMax = 100_000;
-/** A cycle of up to this many pages is detected. */
-const rememberedPagesMax = 1_000;
-
-export interface ObjectKeys {
-  readonly keys: readonly string[];
-  readonly more: boolean;
-}
-
-export interface Multipart {
-  readonly key: string;
-  readonly uploadId: string;
-}
+import type { Multipart, ObjectKeys } from "../objects/objects.ts";
+import { createProgressCheck, incompleteListing } from "../objects/requests.ts";
 
 /** Yields every page, including the empty ones. */
 export async function* listObjectPages(
   client: S3Client,
   first: ListObjectsV2CommandInput,
 ): AsyncGenerator<ObjectKeys> {
-  const checkProgress = createProgressCheck();
+  const checkProgress = createProgressCheck("S3");
   for (let request = first; ; ) {
     const page = await client.send(new ListObjectsV2Command(request));
     const { Contents: contents, NextContinuationToken: token } = page;
     // The SDK reads any other document, such as a proxy's maintenance page, as an empty listing.
     if ((page.IsTruncated ?? page.KeyCount ?? page.Name ?? contents ?? token) === undefined) {
-      throw incomplete("the response is not a listing");
+      throw incompleteListing("S3", "the response is not a listing");
     }
     const keys = (contents ?? []).flatMap(({ Key }) => Key ?? []);
     const more = page.IsTruncated ?? Boolean(token);
@@ -44,7 +30,8 @@ export async function* listObjectPages(
     if (!more) return;
     // Some services send no token, and continue after a key.
     const position = token || keys.at(-1);
-    if (position === undefined) throw incomplete("an empty page has no continuation token");
+    if (position === undefined)
+      throw incompleteListing("S3", "an empty page has no continuation token");
     checkProgress(position, keys.length);
     request = token ? { ...first, ContinuationToken: token } : { ...first, StartAfter: position };
   }
@@ -55,7 +42,7 @@ export async function listMultiparts(
   client: S3Client,
   first: { readonly Bucket: string; readonly Prefix: string },
 ): Promise<Multipart[] | null> {
-  const checkProgress = createProgressCheck();
+  const checkProgress = createProgressCheck("S3");
   const found: Multipart[] = [];
   for (let markers = {}; ; ) {
     const page = await client.send(new ListMultipartUploadsCommand({ ...first, ...markers }));
@@ -70,21 +57,4 @@ export async function listMultiparts(
     markers = { KeyMarker: key, UploadIdMarker: uploadId };
     checkProgress(JSON.stringify(markers), uploads.length);
   }
-}
-
-/** The returned function throws if the listing would never end. */
-function createProgressCheck(): (position: string, entries: number) => void {
-  const seen = new Set<string>();
-  let emptyPages = 0;
-  return (position, entries) => {
-    if (seen.has(position)) throw incomplete("the service repeats a page");
-    if (seen.size === rememberedPagesMax) seen.clear();
-    seen.add(position);
-    emptyPages = entries === 0 ? emptyPages + 1 : 0;
-    if (emptyPages > emptyPagesMax) throw incomplete(`over ${emptyPagesMax} pages are empty`);
-  };
-}
-
-function incomplete(cause: string): IoError {
-  return new IoError("io", `cannot complete an S3 listing: ${cause}`);
 }

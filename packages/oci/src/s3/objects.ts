@@ -1,7 +1,4 @@
-// The S3 requests that the blob store and backups use. Every error names the request that failed.
-//
-// Throttled requests (503 SlowDown), server errors and broken connections are retried (retries.ts),
-// so the service may execute any request twice. Callers must allow for that.
+// Implements `Objects` with the AWS SDK. Every error names the request that failed.
 
 import { createHash } from "node:crypto";
 import {
@@ -17,67 +14,48 @@ import {
   UploadPartCommand,
 } from "@aws-sdk/client-s3";
 import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
-import { type Env, errorCode, IoError, type Log } from "@sampan/env";
-import { forEachConcurrently } from "@sampan/env/async";
-import { type BodyFields, bodyFields, type S3Body } from "./body.ts";
-import { type ClientOptions, createClient, isRequest, type S3Target } from "./client.ts";
+import { type Env, IoError, type Log } from "@sampan/env";
+import {
+  defaultIdleTimeoutMs,
+  largeWriteBytes,
+  largeWriteTimeoutFactor,
+  type Multipart,
+  type ObjectBody,
+  type ObjectContent,
+  type ObjectKeys,
+  type ObjectRange,
+  type ObjectStat,
+  type Objects,
+  type Part,
+  type PutOptions,
+  type RequestOptions,
+} from "../objects/objects.ts";
+import { deleteEach, firstKeys } from "../objects/requests.ts";
+import { retryPauses } from "../objects/retries.ts";
+import { type BodyFields, bodyFields } from "./body.ts";
+import { createClient, isRequest, type S3Target } from "./client.ts";
 import { Encryption, type EncryptionHeaders, withHeaders } from "./encryption.ts";
 import { isAbsent, lacksOperation, mayLackOperation, readS3Failure, s3Error } from "./errors.ts";
-import { listMultiparts, listObjectPages, type Multipart, type ObjectKeys } from "./listing.ts";
-import { retryPauses } from "./retries.ts";
+import { listMultiparts, listObjectPages } from "./listing.ts";
 import { type Feature, type FeatureMode, WriteFeatures } from "./write-features.ts";
 
 export type { S3Credentials, S3Encryption, S3Target } from "./client.ts";
 
-export const defaultIdleTimeoutMs = 30_000;
-/**
- * Socket buffers accept megabytes at once, and the sender cannot see them drain. A large write on a
- * slow link therefore looks idle after its last chunk, and gets a multiple of the idle timeout.
- */
-const largeWriteBytes = 1024 * 1024;
-const largeWriteTimeoutFactor = 4;
 /** S3 returns at most this many keys at once. */
 const namesPerPageMax = 1_000;
-/** The concurrency of `deleteAll` on a service that cannot delete in batches. */
-const deletionsAtOnce = 32;
 /** A rejected batch may have met an expired token or a timeout, so batches are tried again. */
 const batchRetryMs = 10 * 60_000;
 /** Beyond this, the oldest multipart upload is forgotten. */
 const startedMultipartsMax = 10_000;
 
-export interface S3RequestOptions extends Partial<ClientOptions> {
-  /** A request is retried after its connection was idle for this long. Default: 30 s. */
-  readonly idleTimeoutMs?: number;
+export interface S3RequestOptions extends RequestOptions {
   /** Whether writes carry a CRC32 checksum instead of `Content-MD5`. Default: `auto`. */
   readonly checksums?: FeatureMode;
-  /** Whether blobs are written with `If-None-Match: *`. Default: `auto`. */
-  readonly conditionalWrites?: FeatureMode;
 }
 
-export interface ObjectStat {
-  /** It is in an online tier of Intelligent-Tiering, where any read moves it to the dearest one. */
-  readonly isTiered?: true;
-  readonly bytes: number;
-  readonly modifiedMs: number;
-  readonly metadata: Readonly<Record<string, string>>;
-}
-
-export interface ObjectContent {
-  /** The `Content-Length` of the response, or null if it has none. */
-  readonly bytes: number | null;
-  readonly body: AsyncIterable<Uint8Array>;
-}
-
-export interface PutOptions {
-  readonly metadata?: Readonly<Record<string, string>>;
-  /**
-   * Fails with 412 if the object already exists, provided the service supports conditional writes.
-   */
-  readonly onlyNew?: boolean;
-}
-
-/** Methods throw `IoError` (see errors.ts). */
-export class S3Objects {
+export class S3Objects implements Objects {
+  readonly service = "S3";
+  readonly sortsSlashAsByte = true;
   readonly #target: S3Target;
   readonly #client: S3Client;
   /** For large writes and for completing multipart uploads: it has a longer idle timeout. */
@@ -107,7 +85,7 @@ export class S3Objects {
     this.#encryption = new Encryption(target.encryption);
   }
 
-  async put(key: string, bytes: S3Body, options: PutOptions = {}): Promise<void> {
+  async put(key: string, bytes: ObjectBody, options: PutOptions = {}): Promise<void> {
     const { metadata, onlyNew = false } = options;
     const wanted: Feature[] = onlyNew ? ["conditionalWrites", "checksums"] : ["checksums"];
     await explained("put", () =>
@@ -127,11 +105,7 @@ export class S3Objects {
     );
   }
 
-  /** The bytes [start, end), or all of them; fails with `not-found`. */
-  async get(
-    key: string,
-    range: { readonly start: number; readonly end: number } | null,
-  ): Promise<ObjectContent> {
+  async get(key: string, range: ObjectRange | null): Promise<ObjectContent> {
     return await explained("get", async () => {
       const part = range === null ? {} : { Range: `bytes=${range.start}-${range.end - 1}` };
       const got = await this.#client.send(new GetObjectCommand({ ...this.#at(key), ...part }));
@@ -140,7 +114,6 @@ export class S3Objects {
     });
   }
 
-  /** Reads a small object into memory. Returns null if it does not exist. */
   async read(key: string): Promise<Buffer | null> {
     try {
       const got = await this.#client.send(new GetObjectCommand(this.#at(key)));
@@ -166,27 +139,18 @@ export class S3Objects {
     }
   }
 
-  /** Idempotent. */
   async delete(key: string): Promise<void> {
     await absentAsDone("delete", async () => {
       await this.#client.send(new DeleteObjectCommand(this.#at(key)));
     });
   }
 
-  /**
-   * Deletes up to 1,000 objects, with one request if the service can. It continues after failures
-   * other than `unavailable`, then throws the first failure. Idempotent.
-   */
+  /** Sends one request if the service can delete in batches. */
   async deleteAll(keys: readonly string[]): Promise<void> {
     if (keys.length === 0) return;
     const triesBatch = this.#clock.monotonic() - this.#batchRejectedMs >= batchRetryMs;
     const left = triesBatch ? await this.#deleteBatch(keys) : null;
-    const failures: unknown[] = [];
-    await forEachConcurrently(left ?? keys, deletionsAtOnce, async (key) => {
-      if (failures.some((failure) => errorCode(failure) === "unavailable")) return;
-      await this.delete(key).catch((error: unknown) => failures.push(error));
-    });
-    if (failures.length > 0) throw failures[0];
+    await deleteEach(this, left ?? keys);
     // The single requests have succeeded, so a rejection of the batch was not about permissions.
     if (triesBatch && left === null) this.#batchRejectedMs = this.#clock.monotonic();
   }
@@ -216,10 +180,6 @@ export class S3Objects {
     }
   }
 
-  /**
-   * Lists the keys that start with `prefix`, after `after`, in ascending order of their UTF-8
-   * bytes. Any page may be short or empty.
-   */
   async *pages(
     prefix: string,
     after: string | null = null,
@@ -237,25 +197,14 @@ export class S3Objects {
     }
   }
 
-  /** Returns the first `limit` keys of `pages`, and fewer only if there are no more. */
-  async list(prefix: string, after: string | null, limit: number): Promise<ObjectKeys> {
-    const keys: string[] = [];
-    for await (const page of this.pages(prefix, after, limit)) {
-      keys.push(...page.keys);
-      if (keys.length < limit) continue;
-      return { keys: keys.slice(0, limit), more: page.more || keys.length > limit };
-    }
-    return { keys, more: false };
+  list(prefix: string, after: string | null, limit: number): Promise<ObjectKeys> {
+    return firstKeys(this.pages(prefix, after, limit), limit);
   }
 
-  /** Checks with one request that the prefix can be listed. */
   async checkListing(prefix: string): Promise<void> {
     await this.pages(prefix, null, 1).next();
   }
 
-  /**
-   * Starts a multipart upload and returns its id. A retry may start a second one; see `multiparts`.
-   */
   async startMultipart(key: string): Promise<string> {
     return await explained("start multipart", async () => {
       const command = new CreateMultipartUploadCommand(this.#at(key));
@@ -272,10 +221,7 @@ export class S3Objects {
    * Uploads a part and returns its ETag, which is opaque: with SSE-KMS it is not the part's MD5. An
    * existing part with the same number is replaced.
    */
-  async putPart(
-    key: string,
-    part: { readonly uploadId: string; readonly number: number; readonly bytes: S3Body },
-  ): Promise<string> {
+  async putPart(key: string, part: Part): Promise<string> {
     return await explained(`put part ${part.number}`, async () => {
       const got = await this.#continueUpload("checksums", async (enabled, headers) =>
         this.#clientFor(part.bytes).send(
@@ -321,7 +267,6 @@ export class S3Objects {
     this.#started.delete(uploadId);
   }
 
-  /** Idempotent. */
   async abort(key: string, uploadId: string): Promise<void> {
     await absentAsDone("abort multipart", async () => {
       const what = { ...this.#at(key), UploadId: uploadId };
@@ -330,13 +275,11 @@ export class S3Objects {
     this.#started.delete(uploadId);
   }
 
-  /** The multipart uploads of this key that are neither complete nor aborted. */
   async multiparts(key: string): Promise<string[]> {
     const uploads = await this.multipartsUnder(key);
     return uploads.filter((upload) => upload.key === key).map(({ uploadId }) => uploadId);
   }
 
-  /** Is false if the last listing of multipart uploads showed that the service lacks the request. */
   get listsMultiparts(): boolean {
     return this.#listsMultiparts;
   }
@@ -366,7 +309,6 @@ export class S3Objects {
     return started.filter(({ key }) => key.startsWith(prefix));
   }
 
-  /** Returns a presigned GET URL that is valid for `seconds`. */
   async signedUrl(key: string, seconds: number): Promise<string> {
     return await explained("sign", () =>
       getSignedUrl(this.#client, new GetObjectCommand(this.#at(key)), { expiresIn: seconds }),
@@ -387,14 +329,14 @@ export class S3Objects {
     );
   }
 
-  #bodyFields(body: S3Body, enabled: readonly Feature[]): Promise<BodyFields> {
+  #bodyFields(body: ObjectBody, enabled: readonly Feature[]): Promise<BodyFields> {
     // TLS and the checksum already protect the body. Hashing every part again for the signature would
     // be most of the cost of a push.
     const isSigned = this.#target.endpoint?.startsWith("https:") === false;
     return bodyFields(body, { hasCrc: enabled.includes("checksums"), isSigned });
   }
 
-  #clientFor(body: S3Body): S3Client {
+  #clientFor(body: ObjectBody): S3Client {
     return body.byteLength >= largeWriteBytes ? this.#largeWriteClient : this.#client;
   }
 

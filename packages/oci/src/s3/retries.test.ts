@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createSimulatedWorld } from "@sampan/env/simulated";
-import { createRetries, retryPauseMs } from "./retries.ts";
+import { retryPauseMs } from "../objects/retries.ts";
+import { createRetries } from "./retries.ts";
 
 test("the bound of a pause doubles, and stops at ten seconds", () => {
   const check = (attempt: number, expected: number): void => {

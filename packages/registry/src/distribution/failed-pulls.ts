@@ -2,7 +2,7 @@
 
 import { errorCode } from "@sampan/env";
 import { parseDigest, parseRepositoryName, parseTag } from "@sampan/oci/model";
-import { isAccessDenied } from "@sampan/oci/s3/errors";
+import { isAccessDenied } from "@sampan/oci/objects";
 import { blobRecords } from "../content/blobs/blob-records.ts";
 import { manifestContents } from "../content/manifests/content-records.ts";
 import { manifestLinks, tagRecords } from "../content/manifests/manifest-records.ts";

@@ -13,7 +13,7 @@
 // listings that include every completed write.
 
 import { createHash } from "node:crypto";
-import type { ChunkedBody, S3Objects } from "@sampan/oci/s3";
+import type { ChunkedBody, Objects } from "@sampan/oci/objects";
 
 /** Follows the blob's key in the key of a claim. */
 export const claimInfix = ".upload.";
@@ -53,7 +53,7 @@ export type ClaimOutcome = "granted" | "contested" | "object-exists";
 
 /** Runs steps 1 to 3. The caller may write the object only if the claim is granted. */
 export async function claimObject(
-  objects: S3Objects,
+  objects: Objects,
   objectKey: string,
   claimKey: string,
 ): Promise<ClaimOutcome> {

@@ -1,26 +1,28 @@
-// Fails requests at once while S3 hangs. A request that waits long starts probes, and any answer ends
+// Fails requests at once while the service hangs. A request that waits long starts probes, and any answer ends
 // the doubt. Requests that have been sent are left alone, so a slow service still completes them.
 
 import { type Clock, errorCode, IoError } from "@sampan/env";
 import { HangDetector, type Probe } from "@sampan/kv/txn/hang-detector";
-import { readS3Failure } from "@sampan/oci/s3";
+import { readFailure } from "@sampan/oci/objects";
 
 /** Sends one request that bypasses the watch, and is not retried. */
 type SendProbe = (signal?: AbortSignal) => Promise<unknown>;
 
 export class HangWatch {
   readonly #clock: Clock;
+  readonly #service: string;
   readonly #suspectMs: number;
   readonly #detector: HangDetector;
   #hasPatientProbe = false;
   #isClosed = false;
 
-  constructor(clock: Clock, sendProbe: SendProbe, suspectMs: number) {
+  constructor(clock: Clock, sendProbe: SendProbe, suspectMs: number, service = "S3") {
+    this.#service = service;
     this.#clock = clock;
     this.#suspectMs = suspectMs;
     const probe: Probe = async (signal) => {
       if (this.#hasPatientProbe) return await isAnswered(sendProbe(signal));
-      // The detector gives up its probes early. One waits on, or a very slow S3 would count as hung.
+      // The detector gives up its probes early. One waits on, or a very slow service would count as hung.
       this.#hasPatientProbe = true;
       const answered = await isAnswered(sendProbe());
       this.#hasPatientProbe = false;
@@ -30,9 +32,10 @@ export class HangWatch {
     this.#detector = new HangDetector(clock, probe);
   }
 
-  /** Runs one attempt of a request, or throws `unavailable` if S3 hangs. */
+  /** Runs one attempt of a request, or throws `unavailable` if the service hangs. */
   async run<T>(attempt: () => Promise<T>): Promise<T> {
-    if (await this.#detector.isHung()) throw new IoError("unavailable", "S3 does not respond");
+    if (await this.#detector.isHung())
+      throw new IoError("unavailable", `${this.#service} does not respond`);
     const timer = this.#clock.timer(this.#suspectMs, () => this.#suspect());
     const result = attempt();
     if (await isAnswered(result)) this.#detector.clear();
@@ -61,7 +64,7 @@ function isAnswered(request: Promise<unknown>): Promise<boolean> {
     () => true,
     (error: unknown) => {
       const cause = error instanceof IoError ? error.cause : error;
-      const { name, status } = readS3Failure(cause);
+      const { name, status } = readFailure(cause);
       return (
         status !== null ||
         !silenceNames.includes(name) ||

@@ -7,7 +7,7 @@
 
 import { IoError } from "@sampan/env";
 import { tryParseJsonObject } from "@sampan/env/parse";
-import type { ChunkedBody } from "@sampan/oci/s3";
+import type { ChunkedBody } from "@sampan/oci/objects";
 
 export interface StoredPart {
   readonly bytes: number;
@@ -96,5 +96,5 @@ function isPart(value: unknown): value is StoredPart {
 }
 
 function damaged(why: string): IoError {
-  return new IoError("corrupt", `the upload state in S3 is damaged: ${why}`);
+  return new IoError("corrupt", `the upload state in the bucket is damaged: ${why}`);
 }

@@ -1,4 +1,4 @@
-// Opens the S3 blob store and checks that the bucket exists, is readable and writable, and belongs
+// Opens the blob store on S3 or Azure, and checks that the bucket exists, is readable and writable, and belongs
 // to this registry. A bucket and prefix must have one owner, because two registries would sweep
 // each other's blobs as orphans.
 //
@@ -8,17 +8,18 @@
 import { type Env, err, IoError, ok, type Result } from "@sampan/env";
 import { tryParseJsonObject } from "@sampan/env/parse";
 import {
+  type AzureLocation,
   defaultIdleTimeoutMs,
-  readS3Failure,
-  type S3Failure,
-  S3Objects,
-  type S3RequestOptions,
-  type S3Target,
-} from "@sampan/oci/s3";
+  type Objects,
+  type RequestOptions,
+  readFailure,
+  ServiceClock,
+} from "@sampan/oci/objects";
+import type { S3RequestOptions, S3Target } from "@sampan/oci/s3";
 import { type BlobStore, type ClaimList, claimsName, isClaimId } from "../blobs.ts";
 import { HangWatch } from "./hang-watch.ts";
 import { createS3Blobs, type S3BlobsOptions } from "./s3.ts";
-import { ServiceClock } from "./service-clock.ts";
+import { azureService, type BucketService, s3Service } from "./services.ts";
 import { type WriteFailures, watchWrites } from "./write-failures.ts";
 
 const format = "sampan-blobs";
@@ -30,8 +31,7 @@ const retryWindowMs = 20_000;
 /** A request that has waited for this share of the idle timeout starts probes. */
 const suspectShare = 1 / 6;
 
-export interface OpenS3Options extends S3BlobsOptions, S3RequestOptions {
-  readonly place: S3Target;
+interface OpenOptions extends Omit<S3BlobsOptions, "prefix">, RequestOptions {
   /** A unique id of this installation. If null, any owner is accepted and nothing is written. */
   readonly owner: string | null;
   /** Runs before anything is written. Returns a message to refuse the bucket, or null. */
@@ -39,6 +39,18 @@ export interface OpenS3Options extends S3BlobsOptions, S3RequestOptions {
   /** Wraps each check of the bucket, and may repeat it. */
   readonly retry?: <T>(check: () => Promise<T>) => Promise<T>;
 }
+
+export interface OpenS3Options extends OpenOptions, S3BlobsOptions, S3RequestOptions {
+  readonly place: S3Target;
+}
+
+export interface OpenAzureOptions extends OpenOptions {
+  readonly azure: AzureLocation;
+}
+
+export type OpenBucketOptions = OpenS3Options | OpenAzureOptions;
+
+type Opening = OpenOptions & BucketService;
 
 export interface S3Blobs {
   readonly blobs: BlobStore;
@@ -55,18 +67,20 @@ export interface S3Blobs {
 }
 
 /** The error is a one-line message for the operator, with the cause and the remedy. */
-export async function openS3Blobs(
+export async function openBucketBlobs(
   env: Env,
-  options: OpenS3Options,
+  given: OpenBucketOptions,
 ): Promise<Result<S3Blobs, string>> {
-  const { place, prefix, idleTimeoutMs = defaultIdleTimeoutMs } = options;
-  const probes = new S3Objects(env, place, { ...options, attempts: 1 });
+  const service = await ("azure" in given ? azureService(env, given.azure) : s3Service(env, given));
+  const options: Opening = { ...given, ...service };
+  const { prefix, idleTimeoutMs = defaultIdleTimeoutMs } = options;
+  const probes = service.connect({ ...given, attempts: 1 });
   const probe = (signal?: AbortSignal) => probes.head(`${prefix}sampan.json`, signal);
-  const watch = new HangWatch(env.clock, probe, idleTimeoutMs * suspectShare);
+  const watch = new HangWatch(env.clock, probe, idleTimeoutMs * suspectShare, probes.service);
   const serviceClock = new ServiceClock(env.clock);
-  const objects = new S3Objects(env, place, {
+  const objects = service.connect({
     retryWindowMs,
-    ...options,
+    ...given,
     aroundAttempt: (attempt) => watch.run(() => serviceClock.observe(attempt)),
   });
   const close = (): void => {
@@ -101,7 +115,9 @@ export async function openS3Blobs(
   }
 }
 
-function bucketClaims(objects: S3Objects, folder: string): ClaimList {
+export { openBucketBlobs as openS3Blobs };
+
+function bucketClaims(objects: Objects, folder: string): ClaimList {
   return {
     async list(): Promise<string[]> {
       const { keys, more } = await objects.list(folder, null, claimsMax);
@@ -115,25 +131,26 @@ function bucketClaims(objects: S3Objects, folder: string): ClaimList {
 
 /** Returns an error message, or null if the prefix is unused or has the same owner. */
 async function checkMarker(
-  objects: S3Objects,
-  { place, prefix, owner }: OpenS3Options,
+  objects: Objects,
+  { url, prefix, owner, redirectSeconds }: Opening,
 ): Promise<string | null> {
   const found = await objects.read(`${prefix}sampan.json`);
   // Otherwise a missing permission would show only at the first sweep, hours later.
   await objects.checkListing(`${prefix}blobs/`);
-  const where = `s3://${place.bucket}/${prefix}`;
-  return found === null ? null : judge(found.toString(), { where, owner });
+  // Azure signs URLs only with some credentials, which would otherwise show at the first pull.
+  if (redirectSeconds !== null) await objects.signedUrl(`${prefix}sampan.json`, redirectSeconds);
+  return found === null ? null : judge(found.toString(), { where: url, owner });
 }
 
 /** Rewrites the marker at every start to check write access. */
-async function writeMarker(objects: S3Objects, options: OpenS3Options): Promise<null> {
-  const { place, prefix, owner } = options;
+async function writeMarker(objects: Objects, options: Opening): Promise<null> {
+  const { hasKmsKey, prefix, owner } = options;
   if (owner === null) return null;
   const key = `${prefix}sampan.json`;
   const marker = { format, version: formatVersion, owner };
   await objects.put(key, Buffer.from(`${JSON.stringify(marker)}\n`));
   // A KMS key has separate permissions for writing and for reading.
-  if (place.encryption?.type === "sse-kms") await objects.read(key);
+  if (hasKmsKey) await objects.read(key);
   await objects.multiparts(key);
   await probeWrite(objects, `${key}.probe`);
   return null;
@@ -141,24 +158,24 @@ async function writeMarker(objects: S3Objects, options: OpenS3Options): Promise<
 
 /** Turns a failed request into a message with the remedy. */
 async function explained(
-  { place, prefix, retry = (check) => check() }: OpenS3Options,
+  { url, explain, retry = (check) => check() }: Opening,
   work: () => Promise<string | null>,
 ): Promise<string | null> {
   try {
     return await retry(work);
   } catch (error) {
     if (!(error instanceof IoError)) throw error;
-    return `s3://${place.bucket}/${prefix}: ${explain(readS3Failure(error.cause ?? error), place)}`;
+    return `${url}: ${explain(readFailure(error.cause ?? error))}`;
   }
 }
 
 /** Finds out with a small request whether the service rejects conditional writes, then deletes it. */
-async function probeWrite(objects: S3Objects, key: string): Promise<void> {
+async function probeWrite(objects: Objects, key: string): Promise<void> {
   try {
     await objects.put(key, Buffer.from("probe\n"), { onlyNew: true });
   } catch (error) {
     // Another registry may be starting at the same time, or one may have crashed here.
-    const { status } = readS3Failure(error instanceof IoError ? error.cause : error);
+    const { status } = readFailure(error instanceof IoError ? error.cause : error);
     if (status !== 409 && status !== 412) throw error;
   }
   await objects.delete(key);
@@ -182,31 +199,4 @@ function judge(
     "the data directory that they belong to (after sampan kv adopt, start that one first); " +
     "if its metadata is lost, run sampan store rebuild"
   );
-}
-
-/** The cause and remedy for each S3 error name. */
-const steps: Readonly<Record<string, string>> = {
-  NoSuchBucket: "no such bucket; create it, or correct the blobs setting",
-  InvalidAccessKeyId: "the access key is unknown; correct s3AccessKey",
-  SignatureDoesNotMatch: "the secret key does not match the access key; correct s3SecretKey",
-  AccessDenied:
-    "access denied; the key needs permission to get, put, list and delete objects, and " +
-    "to list and abort multipart uploads; if the bucket requires encryption, check s3Encryption, " +
-    "s3KmsKeyId and the permission to use that key",
-  CredentialsProviderError:
-    "no credentials were found; set SAMPAN_S3_ACCESS_KEY and SAMPAN_S3_SECRET_KEY, or AWS_PROFILE",
-  PermanentRedirect: "the bucket is in another region; set s3Region",
-  AuthorizationHeaderMalformed: "the bucket is in another region; set s3Region",
-  RequestTimeTooSkewed: "this machine's clock differs too much from the service's; synchronize it",
-  ENOTFOUND: "cannot resolve the host name; correct s3Endpoint, or set s3PathStyle",
-  ECONNREFUSED: "connection refused; start the service, or correct s3Endpoint",
-};
-
-function explain(failure: S3Failure, { endpoint, region }: S3Target): string {
-  const service = endpoint ?? `AWS in ${region}`;
-  const status = failure.status === null ? "" : `${failure.status} `;
-  const step = steps[failure.name];
-  if (step !== undefined) return `${step} (${service}: ${status}${failure.name})`;
-  const said = failure.message === "" ? failure.name : `${failure.name}: ${failure.message}`;
-  return `${service}: ${status}${said}; check the blobs and s3* settings`;
 }

@@ -4,7 +4,7 @@
 
 import { assert, errorMessage, IoError } from "@sampan/env";
 import type { MemoryGrant } from "@sampan/env/memory";
-import type { ChunkedBody } from "@sampan/oci/s3";
+import type { ChunkedBody } from "@sampan/oci/objects";
 import { uploadConflict } from "../blobs.ts";
 import { blockBytes, type PartFile, type PartSpace } from "./part-space.ts";
 

@@ -1,9 +1,9 @@
-// Streams an object from S3. If the connection breaks, ends early or stalls, the rest is requested
+// Streams an object. If the connection breaks, ends early or stalls, the rest is requested
 // with a range, so that a large pull does not restart.
 
 import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
 import { backoffMs } from "@sampan/env/backoff";
-import type { ObjectContent, S3Objects } from "@sampan/oci/s3";
+import type { ObjectContent, Objects } from "@sampan/oci/objects";
 import type { BlobStream } from "../blobs.ts";
 
 /** The limit on consecutive failures without a byte of progress. */
@@ -17,12 +17,12 @@ export interface ObjectRange {
 }
 
 /**
- * Resolves once S3 has responded, so that a missing object is detected before any bytes are
+ * Resolves once the service has responded, so that a missing object is detected before any bytes are
  * promised.
  */
 export async function openObject(
   env: Env,
-  objects: S3Objects,
+  objects: Objects,
   range: ObjectRange,
 ): Promise<BlobStream> {
   if (range.start === range.end) return noBytes();
@@ -33,7 +33,7 @@ export async function openObject(
 async function* noBytes(): AsyncGenerator<Uint8Array> {}
 
 interface Reading {
-  readonly objects: S3Objects;
+  readonly objects: Objects;
   readonly range: ObjectRange;
   readonly first: ObjectContent;
 }
@@ -46,7 +46,7 @@ async function* read(env: Env, { objects, range, first }: Reading): AsyncGenerat
     let failure: unknown = null;
     try {
       content ??= await objects.get(key, { start: at, end });
-      for await (const bytes of checked(content, end - at)) {
+      for await (const bytes of checked(objects, content, end - at)) {
         at += bytes.byteLength;
         breaks = 0;
         yield bytes;
@@ -57,31 +57,35 @@ async function* read(env: Env, { objects, range, first }: Reading): AsyncGenerat
     }
     content = null;
     if (at === end) return;
-    if (breaks === breaksMax) throw broken(end - at, failure);
-    env.log.debug("the S3 response was interrupted", { key, left: end - at });
+    if (breaks === breaksMax) throw broken(objects, end - at, failure);
+    env.log.debug(`the ${objects.service} response was interrupted`, { key, left: end - at });
     await env.clock.sleep(backoffMs(backoff, breaks));
   }
 }
 
 /** Throws `corrupt` if the response announces or delivers more bytes than were requested. */
-async function* checked(content: ObjectContent, wanted: number): AsyncGenerator<Uint8Array> {
+async function* checked(
+  { service }: Objects,
+  content: ObjectContent,
+  wanted: number,
+): AsyncGenerator<Uint8Array> {
   let left = wanted;
   for await (const bytes of content.body) {
     if (content.bytes !== null && content.bytes > wanted) {
       throw new IoError(
         "corrupt",
-        `S3 returned ${content.bytes} bytes, but ${wanted} were requested`,
+        `${service} returned ${content.bytes} bytes, but ${wanted} were requested`,
       );
     }
     if (bytes.byteLength > left)
-      throw new IoError("corrupt", "the S3 response is longer than its Content-Length");
+      throw new IoError("corrupt", `the ${service} response is longer than its Content-Length`);
     left -= bytes.byteLength;
     yield bytes;
   }
 }
 
-function broken(left: number, cause: unknown): IoError {
+function broken({ service }: Objects, left: number, cause: unknown): IoError {
   const why = cause === null ? "its responses ended early" : errorMessage(cause);
   const code = errorCode(cause) === "unavailable" ? "unavailable" : "io";
-  return new IoError(code, `cannot read the last ${left} bytes from S3: ${why}`, cause);
+  return new IoError(code, `cannot read the last ${left} bytes from ${service}: ${why}`, cause);
 }

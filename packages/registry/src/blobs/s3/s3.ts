@@ -1,4 +1,4 @@
-// The blob store on S3. Under <prefix>blobs/<2 hex>/ it stores:
+// The blob store on an S3 bucket or an Azure container. Under <prefix>blobs/<2 hex>/ it stores:
 //
 //   <uuid>               a blob; only one content is ever written to this key
 //   <uuid>.upload        the state of an unfinished upload (note.ts)
@@ -7,7 +7,7 @@
 // upload.ts describes what a crash can leave.
 
 import { type Env, errorMessage, IoError } from "@sampan/env";
-import { type ObjectStat, type S3Objects, s3Error } from "@sampan/oci/s3";
+import { type ObjectStat, type Objects, requestError } from "@sampan/oci/objects";
 import type { BlobBody, BlobLocation, BlobStat, BlobStore, BlobUpload } from "../blobs.ts";
 import { checkBlobLocation, newBlobLocation, parseBlobLocation } from "../location.ts";
 import type { SideFiles } from "../side-files.ts";
@@ -18,8 +18,8 @@ import { PartSlots } from "./part-slots.ts";
 import { PartSpace } from "./part-space.ts";
 import { partBytes } from "./parts.ts";
 import { openObject } from "./reading.ts";
-import { createS3SideFiles } from "./side-files.ts";
-import { S3Upload, type StoredUpload, uploadedBytesField } from "./upload.ts";
+import { createBucketSideFiles } from "./side-files.ts";
+import { BucketUpload, type StoredUpload, uploadedBytesField } from "./upload.ts";
 
 /** Parts in flight across all uploads. */
 const partsOnTheWayMax = 16;
@@ -32,7 +32,7 @@ export interface S3BlobsOptions {
   /** Empty, or ends with a slash. */
   readonly prefix: string;
   /**
-   * Pulls are redirected to presigned S3 URLs that are valid this long. Null disables redirects.
+   * Pulls are redirected to signed URLs that are valid this long. Null disables redirects.
    */
   readonly redirectSeconds: number | null;
   /** The size of every part of a multipart upload. If null or absent, parts.ts chooses. */
@@ -41,31 +41,32 @@ export interface S3BlobsOptions {
   readonly temporaryDirectories?: readonly string[];
 }
 
-/** Sends no request. `openS3Blobs` (open.ts) also checks that the bucket is usable. */
+/** Sends no request. `openBucketBlobs` (open.ts) also checks that the bucket is usable. */
 export function createS3Blobs(
   env: Env,
-  deps: { readonly objects: S3Objects },
+  deps: { readonly objects: Objects },
   options: S3BlobsOptions,
 ): BlobStore {
-  return new S3BlobStore(env, deps.objects, options);
+  return new BucketBlobStore(env, deps.objects, options);
 }
 
-class S3BlobStore implements BlobStore {
-  readonly provider = "s3";
+class BucketBlobStore implements BlobStore {
+  readonly provider: string;
   readonly isRemote = true;
   readonly sideFiles: SideFiles;
   readonly #env: Env;
-  readonly #objects: S3Objects;
+  readonly #objects: Objects;
   readonly #root: string;
   readonly #redirectSeconds: number | null;
   readonly #partBytes: number | null;
   readonly #slots = new PartSlots(partsOnTheWayMax);
   readonly #space: PartSpace;
   /** The uploads open in this process, whose latest bytes are not in a note yet. */
-  readonly #uploads = new Map<BlobLocation, S3Upload>();
+  readonly #uploads = new Map<BlobLocation, BucketUpload>();
 
-  constructor(env: Env, objects: S3Objects, options: S3BlobsOptions) {
-    this.sideFiles = createS3SideFiles(objects, options.prefix);
+  constructor(env: Env, objects: Objects, options: S3BlobsOptions) {
+    this.provider = objects.service.toLowerCase();
+    this.sideFiles = createBucketSideFiles(objects, options.prefix);
     this.#env = env;
     this.#space = new PartSpace(env, options.temporaryDirectories ?? []);
     this.#objects = objects;
@@ -199,7 +200,7 @@ class S3BlobStore implements BlobStore {
   }
 
   #upload(location: BlobLocation, stored: StoredUpload): BlobUpload {
-    const upload = new S3Upload({
+    const upload = new BucketUpload({
       log: this.#env.log,
       location,
       objects: this.#objects,
@@ -222,7 +223,7 @@ class S3BlobStore implements BlobStore {
 function statOfNote({ metadata, modifiedMs }: ObjectStat): BlobStat {
   const bytes = Number(metadata[uploadedBytesField] ?? Number.NaN);
   if (Number.isSafeInteger(bytes)) return { bytes, modifiedMs };
-  throw new IoError("corrupt", "the upload state in S3 does not record a size");
+  throw new IoError("corrupt", "the upload state in the bucket does not record a size");
 }
 
 interface ListRange {
@@ -233,7 +234,7 @@ interface ListRange {
 
 async function listLocations(
   env: Env,
-  objects: S3Objects,
+  objects: Objects,
   { root, after, limit }: ListRange,
 ): Promise<BlobLocation[]> {
   const found: BlobLocation[] = [];
@@ -261,18 +262,21 @@ function locationOf(name: string): BlobLocation | null {
 /** Deletes a note or claim that a crash or a late writer left next to a complete blob. */
 async function deleteLeftover(
   env: Env,
-  objects: S3Objects,
+  objects: Objects,
   { object, key }: { readonly object: string; readonly key: string },
 ): Promise<void> {
   try {
     await abortMultiparts(objects, object);
     await objects.delete(key);
   } catch (error) {
-    env.log.warn("cannot delete the upload state from S3", { key, error: errorMessage(error) });
+    env.log.warn("cannot delete the upload state from the bucket", {
+      key,
+      error: errorMessage(error),
+    });
   }
 }
 
-async function abortMultiparts(objects: S3Objects, object: string): Promise<void> {
+async function abortMultiparts(objects: Objects, object: string): Promise<void> {
   for (const id of await objects.multiparts(object)) await objects.abort(object, id);
   if (objects.listsMultiparts) return;
   // Without a listing, only the note names an upload that another process has started.
@@ -283,14 +287,14 @@ async function abortMultiparts(objects: S3Objects, object: string): Promise<void
 
 /** Returns null if there is no note, and the error if it is damaged. */
 async function readNote(
-  objects: S3Objects,
+  objects: Objects,
   key: string,
   takeTail?: TakeTail,
 ): Promise<UploadNote | IoError | null> {
   try {
     return await parseNote((await objects.get(key, null)).body, takeTail);
   } catch (cause) {
-    const error = s3Error("read", cause);
+    const error = requestError(objects.service, "read", cause);
     if (error.code === "not-found") return null;
     if (error.code === "corrupt") return error;
     throw error;

@@ -1,9 +1,9 @@
 // Side files in a bucket.
 
-import type { S3Objects } from "@sampan/oci/s3";
+import type { Objects } from "@sampan/oci/objects";
 import { isSideFileName, type SideFiles, sideFilePath, sideFolderPath } from "../side-files.ts";
 
-export function createS3SideFiles(objects: S3Objects, prefix: string): SideFiles {
+export function createBucketSideFiles(objects: Objects, prefix: string): SideFiles {
   return {
     async write(folder, name, bytes) {
       await objects.put(prefix + sideFilePath(folder, name), Buffer.from(bytes));

@@ -1,4 +1,4 @@
-// One upload to S3. Bytes are buffered into parts, which are sent while more arrive. An upload smaller
+// One upload to a bucket. Bytes are buffered into parts, which are sent while more arrive. An upload smaller
 // than one part is written with a single PUT at the end.
 //
 // The order of requests determines what a crash can leave:
@@ -11,7 +11,7 @@
 // If the object exists, only the object counts. A note or claim next to it is a leftover.
 
 import { assert, errorCode, errorMessage, IoError, type Log } from "@sampan/env";
-import type { ChunkedBody, S3Objects } from "@sampan/oci/s3";
+import type { ChunkedBody, Objects } from "@sampan/oci/objects";
 import { type BlobLocation, type BlobUpload, uploadConflict } from "../blobs.ts";
 import { claimForBytes, claimForParts, claimObject, hashOfPart } from "./claims.ts";
 import { encodeNote, noteBytes, type StoredPart, type UploadNote } from "./note.ts";
@@ -23,10 +23,10 @@ import { partBytes, partBytesMin, partsInFlightMax, partsMax } from "./parts.ts"
 export interface UploadDeps {
   readonly log: Log;
   readonly location: BlobLocation;
-  readonly objects: S3Objects;
+  readonly objects: Objects;
   /** The keys of the complete object and of the note. */
   readonly keys: { readonly object: string; readonly note: string };
-  /** What S3 held when the upload was opened: nothing, a note or the complete object. */
+  /** What the bucket held when the upload was opened: nothing, a note or the complete object. */
   readonly stored: StoredUpload;
   readonly slots: PartSlots;
   readonly space: PartSpace;
@@ -56,7 +56,7 @@ const revisionField = "sampan-revision";
 
 const noTail: ChunkedBody = { byteLength: 0, chunks: () => [] };
 
-export class S3Upload implements BlobUpload {
+export class BucketUpload implements BlobUpload {
   readonly location: BlobLocation;
   bytes: number;
   /** The wall-clock time of the last append, which `stat` returns while the upload is open. */
@@ -366,7 +366,10 @@ export class S3Upload implements BlobUpload {
     if (found?.bytes === this.bytes) return;
     if (failure !== null) throw failure;
     const there = found === null ? "no object" : `${found.bytes} bytes`;
-    throw new IoError("corrupt", `${this.bytes} bytes were uploaded, but S3 has ${there}`);
+    throw new IoError(
+      "corrupt",
+      `${this.bytes} bytes were uploaded, but ${objects.service} has ${there}`,
+    );
   }
 
   /**
@@ -395,7 +398,7 @@ export class S3Upload implements BlobUpload {
       await Promise.all(leftovers.map((key) => (key === null ? null : objects.delete(key))));
       this.#hasNote = false;
     } catch (error) {
-      log.warn("cannot delete the upload state from S3", {
+      log.warn("cannot delete the upload state from the bucket", {
         location,
         error: errorMessage(error),
       });

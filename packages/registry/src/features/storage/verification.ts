@@ -10,7 +10,7 @@ import {
   type DigestAlgorithm,
   digestAlgorithm,
 } from "@sampan/oci/model";
-import { isAccessDenied } from "@sampan/oci/s3/errors";
+import { isAccessDenied } from "@sampan/oci/objects";
 import type { BlobBody, BlobLocation, BlobStore } from "../../blobs/blobs.ts";
 import { streamBlobBody } from "../../blobs/body-stream.ts";
 import { readBlobBody } from "../../blobs/whole-body.ts";

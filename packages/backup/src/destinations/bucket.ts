@@ -1,37 +1,31 @@
-// A destination under a prefix of an S3 bucket. An object is durable and visible once it is complete.
+// A destination under a prefix of an S3 bucket or an Azure container. An object is durable and visible
+// once it is complete.
 
 import { buffer } from "node:stream/consumers";
-import { assert, type Env, errorCode, IoError } from "@sampan/env";
-import {
-  chooseRegion,
-  type S3Location,
-  S3Objects,
-  type S3RequestOptions,
-  s3Error,
-} from "@sampan/oci/s3";
-import { isAccessDenied } from "@sampan/oci/s3/errors";
+import { assert, errorCode, IoError } from "@sampan/env";
+import { isAccessDenied, type Objects, requestError } from "@sampan/oci/objects";
 import type { ByteRange, RangedDestination, ReadableSize, SizedStream } from "./destination.ts";
 
 const defaultPartBytes = 8 * 1024 * 1024;
-/** The limit of S3. */
+/** The limit of S3. Azure allows 50,000. */
 const partsMax = 10_000;
 
-export interface S3DestinationOptions extends S3Location {
-  readonly checksums?: S3RequestOptions["checksums"];
-  /** The size of the parts of large blobs, at least 5 MiB. Each upload buffers one part. */
-  readonly partBytes?: number | null | undefined;
+export interface BucketOptions {
+  /** Empty, or ends with a slash. */
+  readonly prefix: string;
+  /** The bucket and the prefix, for messages. */
+  readonly url: string;
+  /** What to check after a failed request. */
+  readonly checks: string;
+  readonly partBytes: number | null | undefined;
 }
 
-export async function openS3Destination(
-  env: Env,
-  options: S3DestinationOptions,
-): Promise<RangedDestination> {
-  const prefix = options.prefix.replace(/([^/])$/, "$1/");
-  const url = `s3://${options.bucket}/${prefix}`;
-  // A damaged blob must be replaceable, so no write is conditional.
-  const features = { checksums: options.checksums ?? "auto", conditionalWrites: "off" } as const;
-  const region = await chooseRegion(env, { ...options, prefix });
-  const objects = new S3Objects(env, { ...options, region }, features);
+/** A damaged blob must be replaceable, so `objects` must not write conditionally. */
+export function createBucketDestination(
+  objects: Objects,
+  options: BucketOptions,
+): RangedDestination {
+  const { prefix, url } = options;
 
   /** Adds the object's URL to the error of a request. */
   async function at<T>(path: string, request: (key: string) => Promise<T>): Promise<T> {
@@ -42,7 +36,7 @@ export async function openS3Destination(
       const remedy =
         error.code === "disk-full"
           ? "the destination is full; free some space or delete old backups"
-          : "check the bucket, the endpoint, the region, the encryption and the credentials";
+          : `check ${options.checks}`;
       throw new IoError(error.code, `${url}${path}: ${error.message}; ${remedy}`, error.cause);
     }
   }
@@ -86,7 +80,7 @@ export async function openS3Destination(
       try {
         yield* content.body;
       } catch (error) {
-        throw s3Error(`${url}${path}: get`, error);
+        throw requestError(objects.service, `${url}${path}: get`, error);
       }
     })();
   }
@@ -115,6 +109,8 @@ export async function openS3Destination(
       const last = page.value.keys.at(-1) ?? "";
       const names = last.slice(prefix.length + folder.length).split("/");
       if (!page.value.more || last.endsWith("/") || names.length <= depth + 1) continue;
+      // In another order, the jump below could skip folders.
+      if (!objects.sortsSlashAsByte) continue;
       // Keys are listed in order, and a tilde sorts after every name in the layout.
       const after = `${prefix}${folder}${names.slice(0, depth + 1).join("/")}/~`;
       if (after > last) pages = objects.pages(prefix + folder, after);
