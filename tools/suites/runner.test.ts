@@ -145,6 +145,7 @@ test("CI starts with npm test and leaves only the listed suites to soak", () => 
     missing.map(({ name }) => name),
     [
       "slow-tests-on-release",
+      "slow-tests-on-newest",
       "image",
       "kubernetes",
       "asan",

@@ -12,8 +12,8 @@ import { soakTests } from "./slow-tests.mjs";
  * @property {Record<string, string>} [environment]
  * @property {Record<string, string>} [soakEnvironment] Variables that a soak run adds.
  * @property {boolean} [soakOnly] CI leaves the suite out.
- * @property {"local" | "release"} [runtime] Whose Node and RocksDB it needs. Otherwise CI uses the
- *   release's, and a soak run those that SAMPAN_RUNTIME names.
+ * @property {"local" | "release" | "newest"} [runtime] Whose Node and RocksDB it needs. Otherwise CI
+ *   uses the release's, and a soak run those that SAMPAN_RUNTIME names.
  * @property {string[]} [after] What it waits for besides the build. The default is "clients-install".
  * @property {boolean} [isSetup] It checks nothing, and runs whenever a suite that waits for it does.
  * @property {number} [slots] It counts as this many suites.
@@ -50,6 +50,15 @@ const runtimeDependentTests = [
   "kv/src/store/transactional/snapshot-reader",
   "roles/kv.test",
   "tools/test-runner/",
+].join(" ");
+
+/** A registry, a supernode with a node, and a store, each with TLS, and files of another RocksDB. */
+const testsOfEveryPart = [
+  "cli/src/host/tls.test",
+  "server/src/supernode/colocated.test",
+  "server/src/roles/kv.test",
+  "server/src/http/server-names",
+  "rocksdb/src/versions",
 ].join(" ");
 
 /** @type {(...names: string[]) => string} */
@@ -168,6 +177,21 @@ const suites = [
     ...soakAlone,
     runtime: "release",
   },
+  // On conda-forge's newest Node and RocksDB, where a deprecation warning fails. Skipped without micromamba.
+  {
+    name: "test-on-newest",
+    command: "npm test -- --newest",
+    ci: testsOfEveryPart,
+    soak: "",
+    runtime: "newest",
+    slots: 2,
+  },
+  {
+    name: "slow-tests-on-newest",
+    command: "npm test -- --newest --slow",
+    ...soakAlone,
+    runtime: "newest",
+  },
   // Pushes and pulls with the release in a root that has no Node, also through an agent.
   {
     name: "release",
@@ -178,6 +202,8 @@ const suites = [
   },
   // Runs the container image with podman and Docker Compose.
   { name: "image", command: "npm run --silent clients -- image", ...soakAlone, ...usesRelease },
+  // Runs the arm64 image under qemu-user, and passes data both ways. Skipped without apt-get.
+  { name: "arm64", command: "npm run --silent clients -- arm64", ...soakAlone, ...usesRelease },
   // Installs the Helm chart on a cluster with two nodes. Skipped without root, cgroup v1 or micromamba.
   {
     name: "kubernetes",
@@ -185,6 +211,8 @@ const suites = [
     ...soakAlone,
     ...usesRelease,
   },
+  // An ordinary user starts and tests a clone, in a Debian that has no compiler. Skipped without root.
+  { name: "rootless", command: "npm run --silent clients -- rootless", ...soakAlone, runtime: "local" },
   // The addon's tests under the address, leak and undefined-behaviour sanitizers.
   { name: "asan", command: "node packages/rocksdb/asan.mjs", ...soakAlone },
   // Slow clients and login storms must not delay other requests.
