@@ -1,10 +1,6 @@
 // The `sampan backup` command group. The actions load on first use.
 
-import {
-  backupCount,
-  backupPassphraseSettingNames,
-  backupS3SettingNames,
-} from "@sampan/server/config/backup";
+import { backupCount, backupPassphraseSettingNames } from "@sampan/server/config/backup";
 import type { Command } from "commander";
 import { backupRunVerb } from "../admin/backup-run.ts";
 import { backupStatusVerb } from "../admin/backup-status.ts";
@@ -15,7 +11,7 @@ import { expectParsed } from "../input.ts";
 import { rejectSecretFlag } from "../secret-flag.ts";
 import type { Terminal } from "../terminal.ts";
 import type { CreateOptions } from "./create.ts";
-import { locationHelp } from "./location.ts";
+import { locationHelp, locationSettingNames } from "./location.ts";
 import { addRestore } from "./restore.ts";
 import type { StoredOptions } from "./with-destination.ts";
 
@@ -25,7 +21,7 @@ export function addBackup(program: Command, terminal: Terminal): void {
     .summary("back up and restore the registry")
     .description(
       "Back up and restore the registry. A backup holds the metadata, blobs, keys and settings " +
-        "of one point in time, in a directory or in S3. See `sampan docs backup`.",
+        "of one point in time, in a directory, S3 or Azure. See `sampan docs backup`.",
     );
   addCreate(group, terminal);
   addVerb(group, terminal, backupRunVerb);
@@ -132,8 +128,8 @@ export function addAccess(
   command: Command,
   { withPassphrase }: { withPassphrase: boolean },
 ): Command {
-  if (!withPassphrase) return addSettings(command, backupS3SettingNames);
+  if (!withPassphrase) return addSettings(command, locationSettingNames);
   const instead = "in SAMPAN_BACKUP_PASSPHRASE, or in a file with --backup-passphrase-file";
   rejectSecretFlag(command, "--passphrase", instead);
-  return addSettings(command, [...backupPassphraseSettingNames, ...backupS3SettingNames]);
+  return addSettings(command, [...backupPassphraseSettingNames, ...locationSettingNames]);
 }

@@ -4,13 +4,18 @@ import type { Config } from "@sampan/server/config";
 import {
   type BackupAccess,
   type BackupLocation,
+  backupAzureSettingNames,
   backupLocation,
+  backupS3SettingNames,
   readBackupAccess,
 } from "@sampan/server/config/backup";
 import { CommandFailure } from "../failure.ts";
 import { expectParsed } from "../input.ts";
 
-export const locationHelp = "a directory, s3://BUCKET or s3://BUCKET/PREFIX";
+export const locationHelp = backupLocation.allowed;
+
+/** The settings that say how to reach a location. */
+export const locationSettingNames = [...backupS3SettingNames, ...backupAzureSettingNames];
 
 /** Throws a usage error for an invalid location. */
 export function parseLocation(text: string): BackupLocation {
@@ -21,7 +26,11 @@ export function parseLocation(text: string): BackupLocation {
       2,
     );
   }
-  return expectParsed(text, backupLocation.parse(text), backupLocation.allowed);
+  const parsed = backupLocation.parse(text);
+  if (!parsed.ok && backupLocation.mayHoldSecret?.(text)) {
+    throw new CommandFailure(`the location ${parsed.error}; expected ${locationHelp}`, 2);
+  }
+  return expectParsed(text, parsed, locationHelp);
 }
 
 /** Throws a usage error if a secret is missing or its file cannot be read. */

@@ -112,11 +112,13 @@ export function restoreReport(
 }
 
 /** Leaves out secrets, such as the password in a store's URL. */
-function startFlags(dataDirectory: string, { blobs, s3Endpoint, store }: Config): string[] {
+function startFlags(dataDirectory: string, config: Config): string[] {
+  const { azureEndpoint, blobs, s3Endpoint, store } = config;
   const flags = ["--data", dataDirectory];
   if (store !== null) flags.push("--store", formatStoreLocation(store));
   if (blobs !== null) flags.push("--blobs", formatBucketLocation(blobs));
   if (blobs !== null && s3Endpoint !== null) flags.push("--s3-endpoint", s3Endpoint);
+  if (azureEndpoint !== null) flags.push("--azure-endpoint", azureEndpoint);
   return flags;
 }
 

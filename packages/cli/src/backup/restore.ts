@@ -5,9 +5,10 @@ import {
   planMemory,
   settingNames,
   trimOnGrowth,
+  withAzureAccount,
   withMemoryBudget,
 } from "@sampan/server/config";
-import { backupPassphraseSettingNames, backupS3SettingNames } from "@sampan/server/config/backup";
+import { backupPassphraseSettingNames } from "@sampan/server/config/backup";
 import type { Command } from "commander";
 import { binarySize } from "../admin/client/sizes.ts";
 import { CommandFailure } from "../failure.ts";
@@ -18,13 +19,13 @@ import { printJson } from "../output.ts";
 import { asCalledHere } from "../program-name.ts";
 import type { Terminal } from "../terminal.ts";
 import { readVersion } from "../version.ts";
-import { locationHelp, parseLocation, readAccess } from "./location.ts";
+import { locationHelp, locationSettingNames, parseLocation, readAccess } from "./location.ts";
 import { createProgressLine } from "./progress.ts";
 import { restoreReport } from "./restore-report.ts";
 
 /** The settings that locate the target's data directory, metadata store and blob store. */
 export const targetSettingNames = settingNames.filter((name) =>
-  /^(data$|blobs$|store|s3(?!Redirect|Cache))/.test(name),
+  /^(data$|blobs$|store|(s3|azure)(?!Redirect|Cache))/.test(name),
 );
 
 export function addRestore(group: Command, terminal: Terminal): void {
@@ -50,7 +51,7 @@ export function addRestore(group: Command, terminal: Terminal): void {
   addSettings(restore, [
     ...targetSettingNames,
     ...backupPassphraseSettingNames,
-    ...backupS3SettingNames,
+    ...locationSettingNames,
   ]);
 }
 
@@ -80,7 +81,9 @@ async function runRestore(
     rejectUnused({ "--keep-logins": options.keepLogins }, "without --disable-policies");
   const keepLogins = !disablePolicies || options.keepLogins === true;
   const metadataOnly = options.metadataOnly === true;
-  const { config } = await resolveSettings(terminal, options);
+  const located = await withAzureAccount((await resolveSettings(terminal, options)).config);
+  if (!located.ok) throw new CommandFailure(located.error, 2);
+  const config = located.value;
   if (config.data === null) {
     throw new CommandFailure("specify the new installation's data directory with --data", 2);
   }

@@ -3,10 +3,11 @@
 import { openDestination, type Progress, type RangedDestination } from "@sampan/backup";
 import type { Env } from "@sampan/env";
 import { createNodeEnv } from "@sampan/env/node";
-import { type Config, flagOf } from "@sampan/server/config";
+import { type Config, flagOf, type SettingName } from "@sampan/server/config";
 import {
   type BackupAccess,
   type BackupLocation,
+  backupAzureSettingNames,
   backupS3SettingNames,
 } from "@sampan/server/config/backup";
 import { binarySize } from "../admin/client/sizes.ts";
@@ -36,17 +37,33 @@ export async function readTarget(
 ): Promise<Target> {
   if (options.json === true) rejectUnused({ "--quiet": options.quiet }, "with --json");
   const location = parseLocation(text);
+  const reject = (names: readonly SettingName[], reason: string): void =>
+    rejectUnused(Object.fromEntries(names.map((name) => [flagOf(name), options[name]])), reason);
   if ("directory" in location) {
-    const flags = backupS3SettingNames.map((name) => [flagOf(name), options[name]]);
-    rejectUnused(Object.fromEntries(flags), "for a directory; a bucket is written s3://BUCKET");
-  }
+    reject(backupS3SettingNames, "for a directory; a bucket is written s3://BUCKET");
+    reject(backupAzureSettingNames, "for a directory; a container is written azure://CONTAINER");
+  } else if (location.azure === undefined) reject(backupAzureSettingNames, "for S3");
+  else reject(backupS3SettingNames, "for Azure");
   const environment = withoutStorageVariables(terminal.environment, location, options);
   const { config } = await resolveSettings({ ...terminal, environment }, options);
   return { config, location, access: await readAccess(config, location) };
 }
 
+const services = {
+  s3: {
+    word: "S3",
+    names: backupS3SettingNames,
+    needed: "SAMPAN_BACKUP_S3_ENDPOINT, or SAMPAN_BACKUP_S3_REGION for AWS, and the backups' keys",
+  },
+  azure: {
+    word: "AZURE",
+    names: backupAzureSettingNames,
+    needed: "SAMPAN_BACKUP_AZURE_ACCOUNT, and SAMPAN_BACKUP_AZURE_KEY or SAMPAN_BACKUP_AZURE_SAS",
+  },
+} as const;
+
 /**
- * A shell may export the registry's S3 keys or database password and pass `--blobs` and `--store`
+ * A shell may export the registry's storage keys or database password and pass `--blobs` and `--store`
  * as flags. These commands have no such flags, so the variables alone would be refused.
  */
 function withoutStorageVariables(
@@ -59,19 +76,21 @@ function withoutStorageVariables(
   const unused = Object.keys(environment).filter(
     (name) =>
       name.startsWith("SAMPAN_STORE") ||
-      (name.startsWith("SAMPAN_S3_") && !environment["SAMPAN_BLOBS"]),
+      (/^SAMPAN_(S3|AZURE)_/.test(name) && !environment["SAMPAN_BLOBS"]),
   );
-  const forBlobs = unused.find((name) => name.startsWith("SAMPAN_S3_") && environment[name]);
+  const service = "azure" in location ? services.azure : services.s3;
+  const forBlobs = unused.find(
+    (name) => name.startsWith(`SAMPAN_${service.word}_`) && environment[name],
+  );
   const hasOwnSettings =
-    backupS3SettingNames.some((name) => options[name] !== undefined) ||
+    service.names.some((name) => options[name] !== undefined) ||
     Object.keys(environment).some(
-      (name) => name.startsWith("SAMPAN_BACKUP_S3_") && environment[name],
+      (name) => name.startsWith(`SAMPAN_BACKUP_${service.word}_`) && environment[name],
     );
-  // Ignoring the variable here could send the backup to AWS instead of the intended service.
+  // Ignoring the variable here could send the backup to another service or account than intended.
   if (forBlobs !== undefined && !("directory" in location) && !hasOwnSettings) {
     throw new CommandFailure(
-      `${forBlobs} applies to the registry's blobs, not to backups; set ` +
-        "SAMPAN_BACKUP_S3_ENDPOINT, or SAMPAN_BACKUP_S3_REGION for AWS, and the backups' keys",
+      `${forBlobs} applies to the registry's blobs, not to backups; set ${service.needed}`,
       2,
     );
   }

@@ -11,10 +11,16 @@ import {
   type BackupAccess,
   type BackupLocation,
   checkBackupDestination,
+  checkBlobOverlap,
   readBackupAccess,
 } from "../config/backup.ts";
-import type { Config } from "../config/config.ts";
-import { followS3Keys, followSecrets } from "../config/secret-file.ts";
+import { type Config, formatBucketLocation } from "../config/config.ts";
+import {
+  followAzureTarget,
+  followS3Keys,
+  followSecrets,
+  withAzureSecrets,
+} from "../config/secret-file.ts";
 import { withinBudget } from "./budget.ts";
 import { type BackupSchedule, createBackupSchedule } from "./schedule.ts";
 
@@ -41,16 +47,20 @@ export async function openScheduledBackups(
   if (!cron.ok) return cron;
   const refusal = await checkBackupDestination(config, location);
   if (refusal !== null) return err(refusal);
-  const access = await readBackupAccess(config, location);
+  const filled = "azure" in location ? await withAzureSecrets(config, "backupAzure") : ok(config);
+  if (!filled.ok) return filled;
+  const access = await readBackupAccess(filled.value, location);
   if (!access.ok) return access;
   const { name, passphrase } = access.value;
+  const overlap = config.blobs?.azure && checkBlobOverlap(name, formatBucketLocation(config.blobs));
+  if (overlap) return err(overlap);
   if (passphrase === null) {
     env.log.warn(
       "scheduled backups are not encrypted and contain the registry's keys and credentials; " +
         "set --backup-passphrase-file",
     );
   }
-  const place = await withRotatingKeys(env, config, access.value.destination);
+  const place = await withRotatingKeys(env, filled.value, access.value.destination);
   if (!place.ok) return place;
   const passphrases = await followSecrets(
     env,
@@ -106,6 +116,12 @@ async function withRotatingKeys(
   config: Config,
   place: BackupAccess["destination"],
 ): Promise<Result<Parameters<typeof openDestination>[1], string>> {
+  if ("azure" in place) {
+    const { account, container: bucket, prefix } = place.azure;
+    const location = { bucket, prefix, azure: { account } };
+    const target = await followAzureTarget(env, config, { location, group: "backupAzure" });
+    return target.ok ? ok({ azure: { ...target.value, prefix } }) : target;
+  }
   if (!("s3" in place) || place.s3.credentials === null) return ok(place);
   const { accessKeyId: backupS3AccessKey, secretAccessKey: backupS3SecretKey } =
     place.s3.credentials;

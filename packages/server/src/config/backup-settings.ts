@@ -7,6 +7,7 @@ import {
   type BucketLocation,
   blobLocation,
   formatBucketLocation,
+  looksLikeAzure,
   region,
 } from "./blob-location.ts";
 import { count, directory, file, httpUrl, type Kind, line, orOff, secret, toggle } from "./kind.ts";
@@ -19,12 +20,12 @@ export type BackupLocation = { readonly directory: string } | BucketLocation;
 export const backupLocation: Kind<BackupLocation> = {
   name: "location",
   placeholder: "LOCATION",
-  allowed: "a directory, s3://BUCKET or s3://BUCKET/PREFIX",
+  allowed: "a directory, s3://BUCKET[/PREFIX] or azure://CONTAINER[/PREFIX]",
   parse(given) {
     const text = given.trim();
     if (text === "") return err("is empty");
-    if (/^s3:\/\//i.test(text)) {
-      const parsed = blobLocation.parse(`s3${text.slice(2)}`);
+    if (/^s3:\/\//i.test(text) || looksLikeAzure(text)) {
+      const parsed = blobLocation.parse(text.replace(/^S3/, "s3"));
       if (!parsed.ok) return parsed;
       return parsed.value === null ? err("is not a backup location") : ok(parsed.value);
     }
@@ -39,6 +40,7 @@ export const backupLocation: Kind<BackupLocation> = {
     return path.ok ? ok({ directory: resolve(path.value) }) : path;
   },
   warn: (text) => directory.warn?.(text) ?? null,
+  mayHoldSecret: (text) => blobLocation.mayHoldSecret?.(text) === true,
 };
 
 function parseFileUrl(text: string): Result<BackupLocation, string> {
@@ -67,8 +69,8 @@ export const backupScheduleSettings = {
   backupTo: setting(orOff(backupLocation), {
     default: "off",
     description:
-      "Destination of scheduled backups. A directory or an `s3://` URL, outside the data " +
-      "directory and the location of `blobs`.",
+      "Destination of scheduled backups. A directory, or an `s3://` or `azure://` URL, outside " +
+      "the data directory and the location of `blobs`.",
   }),
   backupSchedule: setting(schedule, {
     default: "daily",

@@ -4,11 +4,14 @@
 import { readFile, realpath } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { err, ok, type Result } from "@sampan/env";
+import type { AzureLocation } from "@sampan/oci/objects";
 import type { S3Encryption } from "@sampan/oci/s3";
+import { backupAzureSettings } from "./azure-settings.ts";
+import { resolveAzureTarget } from "./azure-target.ts";
 import { type BackupLocation, backupS3Settings, formatBackupLocation } from "./backup-settings.ts";
 import { formatBucketLocation } from "./blob-location.ts";
 import { encryptionOf } from "./s3-encryption.ts";
-import { readSecretSetting } from "./secret-file.ts";
+import { readSecretSetting, withAzureSecrets } from "./secret-file.ts";
 import type { Config, SettingName } from "./settings.ts";
 
 export {
@@ -20,6 +23,8 @@ export {
 
 /** The settings for a backup location in S3. */
 export const backupS3SettingNames = Object.keys(backupS3Settings) as readonly SettingName[];
+/** The settings for a backup location in Azure. */
+export const backupAzureSettingNames = Object.keys(backupAzureSettings) as readonly SettingName[];
 export const backupPassphraseSettingNames = ["backupPassphrase", "backupPassphraseFile"] as const;
 
 export interface BackupBucket {
@@ -38,7 +43,10 @@ export interface BackupBucket {
 export interface BackupAccess {
   /** The location, for messages. */
   readonly name: string;
-  readonly destination: { readonly directory: string } | { readonly s3: BackupBucket };
+  readonly destination:
+    | { readonly directory: string }
+    | { readonly s3: BackupBucket }
+    | { readonly azure: AzureLocation };
   readonly passphrase: string | null;
 }
 
@@ -51,6 +59,14 @@ export async function readBackupAccess(
   if (!passphrase.ok) return passphrase;
   const common = { name: formatBackupLocation(location), passphrase: passphrase.value };
   if ("directory" in location) return ok({ ...common, destination: location });
+  if (location.azure !== undefined) {
+    const filled = await withAzureSecrets(config, "backupAzure");
+    const target = filled.ok ? resolveAzureTarget(filled.value, location, "backupAzure") : filled;
+    if (!target.ok) return target;
+    const name = formatBucketLocation({ ...location, azure: target.value });
+    const azure = { ...target.value, prefix: location.prefix };
+    return ok({ ...common, name, destination: { azure } });
+  }
 
   const accessKey = await readSecretSetting(config, "backupS3AccessKey");
   if (!accessKey.ok) return accessKey;
@@ -79,7 +95,8 @@ export async function readBackupAccess(
 
 /**
  * Returns an error message if new backups must not be written to `location`, or null. A data
- * directory is recognized by its FORMAT file, so it need not be the one in `config`.
+ * directory is recognized by its FORMAT file, so it need not be the one in `config`. A location in
+ * Azure is compared only once its account is known, with `checkBlobOverlap`.
  */
 export async function checkBackupDestination(
   config: Pick<Config, "blobs" | "s3Endpoint" | "backupS3Endpoint">,
@@ -94,6 +111,7 @@ export async function checkBackupDestination(
       "with it; choose a directory on another disk"
     );
   }
+  if (location.azure !== undefined) return null;
   if (config.blobs === null || config.s3Endpoint !== config.backupS3Endpoint) return null;
   return checkBlobOverlap(name, formatBucketLocation(config.blobs));
 }

@@ -23,7 +23,7 @@ export { type Environment, type Layer, readEnvironment, readFlags } from "./laye
 export { planMemory } from "./memory.ts";
 export { withMemoryBudget } from "./memory-budget.ts";
 export type { ResolvedConfig } from "./resolved-config.ts";
-export { readRegistrySecrets, readSecretFile } from "./secret-file.ts";
+export { readRegistrySecrets, readSecretFile, withAzureAccount } from "./secret-file.ts";
 export { type Config, type SettingName, settingNames, settings } from "./settings.ts";
 export {
   type ClusterLocation,
@@ -49,7 +49,12 @@ export function resolveConfig(layers: readonly Layer[]): Result<ResolvedConfig, 
   const read = readValues(settings, layers);
   if (!read.ok) return read;
   const { origins, values, warnings } = read.value;
-  const config: Config = origins.has("gcGrace") ? { ...values, setsGcGrace: true } : values;
+  const azureVariables = layers.findLast((layer) => layer.azureVariables)?.azureVariables;
+  const config: Config = {
+    ...values,
+    ...(origins.has("gcGrace") && { setsGcGrace: true }),
+    ...(azureVariables && { azureVariables }),
+  };
   const broken = rules.map((rule) => rule(config, origins)).filter((problem) => problem !== null);
   if (broken.length > 0) return err(broken);
   return ok({
@@ -153,6 +158,18 @@ const rules: readonly ((config: Config, origins: Origins) => string | null)[] = 
     if (given === undefined) return null;
     return `${originOf(origins, given)}: has no effect without S3 storage; set --blobs s3://BUCKET`;
   },
+  ({ blobs }, origins) => {
+    const given = blobs?.azure ? onlyS3Settings.find((name) => origins.has(name)) : undefined;
+    if (given === undefined) return null;
+    const remedy = given === "s3Redirect" ? "use --azure-redirect" : "remove it";
+    return `${originOf(origins, given)}: has no effect with blobs in Azure; ${remedy}`;
+  },
+  ({ blobs }, origins) => {
+    const given = blobs?.azure ? undefined : azureSettings.find((name) => origins.has(name));
+    if (given === undefined) return null;
+    const remedy = "set --blobs azure://CONTAINER";
+    return `${originOf(origins, given)}: has no effect without Azure storage; ${remedy}`;
+  },
   ({ store }, origins) => {
     const given = store === null ? storeSettings.find((name) => origins.has(name)) : undefined;
     if (given === undefined) return null;
@@ -214,6 +231,8 @@ const rules: readonly ((config: Config, origins: Origins) => string | null)[] = 
 
 const storeSettings = ["storeCa", "storeCertificate", "storeKey"] as const;
 const s3Settings = settingNames.filter((name) => name.startsWith("s3"));
+const onlyS3Settings = s3Settings.filter((name) => !/^s3(Cache|IdleTimeout)/.test(name));
+const azureSettings = settingNames.filter((name) => name.startsWith("azure"));
 
 function visiblePasswordWarning({ store }: Config, origins: Origins): string[] {
   const hasPassword = store !== null && "hasPassword" in store && store.hasPassword;

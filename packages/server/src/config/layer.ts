@@ -1,6 +1,7 @@
 // A layer is one source of settings, as unparsed text with its origin. This file reads the
 // environment and the flags; file.ts reads the configuration file.
 
+import { type AzureVariables, azureVariableNames } from "./azure-target.ts";
 import { firstVariables } from "./first-variables.ts";
 import { settings } from "./settings.ts";
 import { suggest } from "./suggestion.ts";
@@ -18,6 +19,8 @@ export interface Layer {
   readonly problems: readonly string[];
   /** Lines for the log, which do not prevent the start. */
   readonly warnings: readonly string[];
+  /** Only the environment has them. */
+  readonly azureVariables?: AzureVariables;
 }
 
 export type Environment = Readonly<Record<string, string | undefined>>;
@@ -61,7 +64,10 @@ export function readEnvironment(
       } else warnings.push(`${variable} is not a setting and was ignored${hint}`);
     }
   }
-  return { given, problems, warnings };
+  const azure = azureVariableNames.filter((name) => !isEmpty(environment[name] ?? ""));
+  if (azure.length === 0) return { given, problems, warnings };
+  const azureVariables = Object.fromEntries(azure.map((name) => [name, environment[name]]));
+  return { given, problems, warnings, azureVariables };
 }
 
 /** An empty variable in an env file with CRLF line endings contains the CR. */

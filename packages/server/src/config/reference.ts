@@ -36,7 +36,8 @@ flag. See [How values are written](#how-values-are-written) for the accepted for
 The process does not start if a value is invalid, a flag or a name in the file is unknown, or a
 variable looks like a misspelled setting. The error names the file and line, the variable or the
 flag. A setting that the process does not use, such as \`supernodeCache\` without a supernode, causes
-a warning. S3 settings without S3 storage and \`store…\` TLS settings without a cluster are errors.
+a warning. S3 or Azure settings without that storage, and \`store…\` TLS settings without a cluster,
+are errors.
 
 \`\`\`yaml
 data: /var/lib/sampan

@@ -4,8 +4,11 @@ import { stat } from "node:fs/promises";
 import { assert, type Env, err, ok, type Result } from "@sampan/env";
 import { Reloadable } from "@sampan/env/async";
 import { parseSecret } from "@sampan/env/parse";
+import type { AzureTarget } from "@sampan/oci/objects";
 import type { S3Credentials } from "@sampan/oci/s3";
 import { readTextFile } from "../text-file.ts";
+import { type AzureGroup, resolveAzureTarget } from "./azure-target.ts";
+import type { BucketLocation } from "./blob-location.ts";
 import type { ResolvedConfig } from "./resolved-config.ts";
 import { type Config, settings } from "./settings.ts";
 
@@ -17,9 +20,13 @@ const secretNouns = {
   storePassword: "database password",
   s3AccessKey: "S3 access key",
   s3SecretKey: "S3 secret key",
+  azureKey: "Azure account key",
+  azureSas: "Azure SAS",
   backupPassphrase: "backup passphrase",
   backupS3AccessKey: "S3 access key for backups",
   backupS3SecretKey: "S3 secret key for backups",
+  backupAzureKey: "Azure account key for backups",
+  backupAzureSas: "Azure SAS for backups",
   preheatToken: "preheat token",
 } as const;
 
@@ -34,6 +41,9 @@ export async function readSecretFile(path: string, noun: string): Promise<Result
   // If a token was given in place of its path, the error for a missing file would print it.
   if (/^join_[\w-]{40,}$/.test(path)) {
     return err(`expected the path of the ${noun} file, but got a join token`);
+  }
+  if (/AccountKey=|[?&]sig=|^[A-Za-z0-9+/]{86}==$/i.test(path)) {
+    return err(`expected the path of the ${noun} file, but got a secret`);
   }
   const file = await readTextFile(path, { noun: `${noun} file`, bytesMax: secretFileBytesMax });
   if (!file.ok) return file;
@@ -112,8 +122,8 @@ const s3KeyNames = {
   blobs: ["s3AccessKey", "s3SecretKey"],
   backups: ["backupS3AccessKey", "backupS3SecretKey"],
 } as const;
-/** How long S3 keys are used before their files are read again. */
-const s3KeysAgeMsMax = 1_000;
+/** How long storage keys are used before their files are read again. */
+const keysAgeMsMax = 1_000;
 
 /** The value is undefined unless both keys are set. */
 export async function followS3Keys(
@@ -126,9 +136,66 @@ export async function followS3Keys(
   if (!keys.ok) return keys;
   if (keys.value.current.includes(null)) return ok(undefined);
   return ok(async () => {
-    const [accessKeyId, secretAccessKey] = await keys.value.latest(s3KeysAgeMsMax);
+    const [accessKeyId, secretAccessKey] = await keys.value.latest(keysAgeMsMax);
     return { accessKeyId: accessKeyId ?? "", secretAccessKey: secretAccessKey ?? "" };
   });
+}
+
+/** Returns a target whose key or SAS follows its file. An unusable change keeps the last good one. */
+export async function followAzureTarget(
+  env: Env,
+  config: Config,
+  { location, group }: { readonly location: BucketLocation; readonly group: AzureGroup },
+): Promise<Result<AzureTarget, string>> {
+  const names = [`${group}Key`, `${group}Sas`] as const;
+  const secrets = await followSecrets(env, config, { noun: "Azure key or SAS", names });
+  if (!secrets.ok) return secrets;
+  const resolve = (at: BucketLocation, [key, sas]: readonly (string | null)[]) =>
+    resolveAzureTarget({ ...config, [names[0]]: key, [names[1]]: sas }, at, group);
+  let seen = secrets.value.current;
+  const first = resolve(location, seen);
+  if (!first.ok || names.every((name) => config[`${name}File`] === null)) return first;
+  const fixed = { ...location, azure: { account: first.value.account } };
+  let { credentials } = first.value;
+  const readCredentials = async (): Promise<AzureTarget["credentials"]> => {
+    const latest = await secrets.value.latest(keysAgeMsMax);
+    if (latest.every((text, index) => text === seen[index])) return credentials;
+    seen = latest;
+    const next = resolve(fixed, latest);
+    if (next.ok) credentials = next.value.credentials;
+    else env.log.warn("keeping the previous Azure key or SAS", { reason: next.error });
+    return credentials;
+  };
+  return ok({ ...first.value, readCredentials });
+}
+
+/** Fills in the secrets of `group` from their files, unless that was done before. */
+export async function withAzureSecrets(
+  config: Config,
+  group: AzureGroup,
+): Promise<Result<Config, string>> {
+  let filled = config;
+  for (const name of [`${group}Key`, `${group}Sas`] as const) {
+    if (config[name] !== null) continue;
+    const secret = await readSecretSetting(config, name);
+    if (!secret.ok) return secret;
+    filled = { ...filled, [name]: secret.value };
+  }
+  return ok(filled);
+}
+
+/**
+ * Returns the configuration with the secrets for blobs in Azure, and with the account in `blobs`, where
+ * it is part of the blob store's identity. Any other configuration is returned as it is.
+ */
+export async function withAzureAccount(config: Config): Promise<Result<Config, string>> {
+  if (config.blobs?.azure === undefined) return ok(config);
+  const filled = await withAzureSecrets(config, "azure");
+  if (!filled.ok) return filled;
+  const target = resolveAzureTarget(filled.value, config.blobs, "azure");
+  if (!target.ok) return target;
+  const { account } = target.value;
+  return ok({ ...filled.value, blobs: { ...config.blobs, azure: { account } } });
 }
 
 /**
@@ -138,7 +205,9 @@ export async function followS3Keys(
 export async function readRegistrySecrets(config: Config): Promise<Result<ResolvedConfig, string>> {
   const warnings: string[] = [];
   const problems: string[] = [];
-  let filled = config;
+  const located = await withAzureAccount(config);
+  if (!located.ok) problems.push(located.error);
+  let filled = located.ok ? located.value : config;
   for (const name of ["adminPassword", "s3AccessKey", "s3SecretKey"] as const) {
     const secret = await readSecretSetting(config, name);
     if (secret.ok) filled = { ...filled, [name]: secret.value };

@@ -3,6 +3,8 @@
 
 import { parseSecret } from "@sampan/env/parse";
 import { feedLocation, optInEcosystems } from "./advisory-feed.ts";
+import { azureSettings, backupAzureSettings } from "./azure-settings.ts";
+import type { AzureVariables } from "./azure-target.ts";
 import {
   backupPassphraseSettings,
   backupS3Settings,
@@ -277,8 +279,9 @@ export const settings = {
   blobs: setting(blobLocation, {
     default: "filesystem",
     description:
-      "Where to store blobs. `filesystem` uses the data directory, and an `s3://` URL uses S3 " +
-      "or a compatible service. Changing it does not move the blobs; see `sampan docs moving-blobs`. " +
+      "Where to store blobs. `filesystem` uses the data directory, an `s3://` URL uses S3 " +
+      "or a compatible service, and an `azure://` URL uses Azure Blob Storage. " +
+      "Changing it does not move the blobs; see `sampan docs moving-blobs`. " +
       "Only registries that share their metadata may share a bucket and prefix.",
   }),
   blobsTakeOver: optional(takeOverCode, {
@@ -340,18 +343,19 @@ export const settings = {
     absent:
       "64 MiB; in a container, 1/16 of each worker's share of its memory limit, from 16 to 256 MiB",
     description:
-      "Memory that each worker uses to cache small blobs from S3. It is allocated on demand. " +
-      "`0B` turns this cache off.",
+      "Memory that each worker uses to cache small blobs from S3 or Azure. It is allocated on " +
+      "demand. `0B` turns this cache off.",
   }),
   s3CacheDisk: setting(orOff(size({ min: "64MiB", max: "1024TiB" })), {
     default: "off",
     description:
-      "Disk space for a cache of large blobs from S3. The least recently used blobs are evicted " +
-      "first. The cache survives a restart, and workers divide the space equally.",
+      "Disk space for a cache of large blobs from S3 or Azure. The least recently used are " +
+      "evicted first. The cache survives a restart, and workers divide the space equally.",
   }),
   s3CacheDirectory: optional(directory, {
     absent: "`blob-cache` in the data directory",
-    description: "Directory for the disk cache of blobs from S3. Each registry needs its own.",
+    description:
+      "Directory for the disk cache of blobs from S3 or Azure. Each registry needs its own.",
   }),
   s3Checksums: setting(choice(["auto", "on", "off"]), {
     default: "auto",
@@ -377,9 +381,11 @@ export const settings = {
       "A request to S3 is retried after its connection was idle for this long. Writes of 1 MiB or " +
       "more get four times as long, because socket buffers hide their progress.",
   }),
+  ...azureSettings,
   ...backupScheduleSettings,
   ...backupPassphraseSettings,
   ...backupS3Settings,
+  ...backupAzureSettings,
   supernodeListen: setting(orOff(orAuto(address)), {
     default: "auto",
     description:
@@ -515,6 +521,8 @@ export type SettingName = keyof typeof settings;
 export type Config = ConfigOf<typeof settings> & {
   /** Present if `gcGrace` was given, even with its default value. */
   readonly setsGcGrace?: true;
+  /** Present if any of Azure's own variables is set. They include secrets. */
+  readonly azureVariables?: AzureVariables;
 };
 
 /** In the order of the table, which is the order of help and reference. */

@@ -31,6 +31,8 @@ export function unusedByRegistry(config: Config, withSupernode: boolean): string
   const hasSupernode = withSupernode && config.supernodeListen !== null;
   const names: SettingName[] = [...supernodeNames, "registryNames"];
   if (config.supernodeListen !== null) names.push("supernodeListen");
+  const backupsInAzure = config.backupTo !== null && "azure" in config.backupTo;
+  const namesWith = (start: string) => settingNames.filter((name) => name.startsWith(start));
   return [
     ...unused(hasSupernode ? [] : names, "this process runs no supernode"),
     ...unused(
@@ -53,15 +55,24 @@ export function unusedByRegistry(config: Config, withSupernode: boolean): string
       config.advisoryFeed === null ? ["advisoryUpdateInterval"] : [],
       "advisoryFeed is off",
     ),
+    ...unused(config.backupTo === null ? namesWith("backup") : [], "backupTo is off"),
     ...unused(
-      config.backupTo === null ? settingNames.filter((name) => name.startsWith("backup")) : [],
-      "backupTo is off",
+      config.backupTo === null || backupsInAzure ? [] : namesWith("backupAzure"),
+      "backupTo is not in Azure",
     ),
-    ...unused(config.blobs === null ? [] : ["blobPageCache"], "the blobs are in S3"),
+    ...unused(backupsInAzure ? namesWith("backupS3") : [], "backupTo is not in S3"),
+    ...unused(
+      config.blobs === null ? [] : ["blobPageCache"],
+      `the blobs are in ${config.blobs?.azure ? "Azure" : "S3"}`,
+    ),
     ...unused(config.s3CacheDisk === null ? ["s3CacheDirectory"] : [], "s3CacheDisk is off"),
     ...unused(
       config.s3Redirect === null ? [] : ["s3CacheDisk"],
       "s3Redirect sends blob downloads to S3",
+    ),
+    ...unused(
+      config.azureRedirect === null ? [] : ["s3CacheDisk"],
+      "azureRedirect sends blob downloads to Azure",
     ),
     ...unused(
       ["warn", "error"].includes(config.logLevel) ? ["accessLog"] : [],

@@ -4,6 +4,8 @@ import { stat } from "node:fs/promises";
 import { redact } from "@sampan/env/health";
 import type { NodeEnv } from "@sampan/env/node";
 import { createStateGauges } from "../admin/state-gauges.ts";
+import { azureSecretParts } from "../config/azure-secret.ts";
+import { azureSecretVariables } from "../config/azure-target.ts";
 import type { Config } from "../config/config.ts";
 import { readSecretSetting, secretNames } from "../config/secret-file.ts";
 import type { Workers } from "../workers/workers.ts";
@@ -49,8 +51,7 @@ export async function redactedWarnings(env: NodeEnv, config: Config): Promise<un
   for (const [, inLogin, inQuery] of url.matchAll(/\/\/[^:@]*:([^@]*)@|password=([^&]*)/g)) {
     secrets.push(decodeURIComponent(inLogin ?? inQuery ?? ""));
   }
-  return redact(
-    env.recentWarnings(),
-    secrets.filter((secret) => secret !== null),
-  );
+  for (const [name] of azureSecretVariables) secrets.push(config.azureVariables?.[name] ?? null);
+  const given = secrets.filter((secret) => secret !== null);
+  return redact(env.recentWarnings(), [...new Set([...given, ...given.flatMap(azureSecretParts)])]);
 }

@@ -96,6 +96,7 @@ function describeSetting(config: Config, name: SettingName): string {
 /** The keyword that null stands for in each of these settings. */
 const nullKeywords: Partial<Record<SettingName, string>> = {
   adminListen: "off",
+  azureRedirect: "off",
   blobs: "filesystem",
   s3CacheDisk: "off",
   s3Redirect: "off",

@@ -48,7 +48,8 @@ function blobCacheOptions(
   if (config.blobs === null) return undefined;
   const { s3CacheDisk, workers } = config;
   const memoryBytes = planMemory(config).blobCacheBytes;
-  if (s3CacheDisk === null || config.s3Redirect !== null) return { memoryBytes, disk: null };
+  const redirects = (config.s3Redirect ?? config.azureRedirect) !== null;
+  if (s3CacheDisk === null || redirects) return { memoryBytes, disk: null };
   const directory = config.s3CacheDirectory ?? join(dataPath, "blob-cache");
   return {
     memoryBytes,

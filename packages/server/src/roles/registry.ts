@@ -152,7 +152,7 @@ export async function runRegistry(
       supernode: () => parts.supernode,
     });
     const deps = { ...links, blobs, backupHost, rootCertificate, healthChecks };
-    const referenceClocks = listReferenceClocks(role.config, local.value, opened.value.state);
+    const referenceClocks = listReferenceClocks(local.value, opened.value.state);
     const registry = createRegistry(
       withoutRepeatedWarnings(env),
       {
@@ -256,7 +256,7 @@ function keepReloading(
 function warnOfLocalBlobs(env: NodeEnv, config: Config, { sharedBy }: Records): void {
   if (sharedBy !== null && config.blobs === null) {
     env.log.warn(
-      "other registries can join only if they mount this blobs directory; S3 (--blobs) avoids that",
+      "other registries can join only if they mount this blobs directory; S3 or Azure (--blobs) avoids that",
     );
   }
 }

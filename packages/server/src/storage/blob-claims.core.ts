@@ -6,7 +6,7 @@ import type { BlobOwnership, CurrentClaim } from "@sampan/registry/meta";
 
 /** What a starting registry is configured with. */
 export interface Claimant {
-  /** `s3://BUCKET/PREFIX` or `filesystem`. */
+  /** `s3://BUCKET/PREFIX`, `azure://CONTAINER@ACCOUNT/PREFIX` or `filesystem`. */
   readonly place: string;
   /** The bucket or the directory, for messages. */
   readonly name: string;
@@ -219,7 +219,7 @@ function findRefusal(
   const remedy =
     place === "filesystem"
       ? "set the same --blobs as on the other registries, or mount their blobs directory there"
-      : "correct --blobs and --s3-endpoint";
+      : `correct --blobs and --${place.startsWith("azure:") ? "azure" : "s3"}-endpoint`;
   if (current?.isConfirmed === true) {
     return `${name} is not the blob store that this metadata store uses; ${remedy}. ${moved}`;
   }

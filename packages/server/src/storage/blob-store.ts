@@ -1,5 +1,5 @@
-// Opens the blob store: the data directory or S3. The directory records its bucket and the bucket
-// records its owner, because a mismatch loses data: unreferenced blobs are deleted, and images
+// Opens the blob store: the data directory, S3 or Azure. The directory records its bucket and the
+// bucket records its owner, because a mismatch loses data: unreferenced blobs are deleted, and images
 // whose blobs are elsewhere cannot be pulled. The metadata store records the location too,
 // and tells an installation from its copies (blob-claims.ts).
 //
@@ -14,11 +14,10 @@ import { join } from "node:path";
 import { type Env, err, errorCode, errorMessage, IoError, ok, type Result } from "@sampan/env";
 import type { BlobStore, ClaimList } from "@sampan/registry/blobs";
 import { createFilesystemBlobs } from "@sampan/registry/blobs/filesystem";
-import type { OpenS3Options, S3Blobs } from "@sampan/registry/blobs/s3";
+import type { S3Blobs } from "@sampan/registry/blobs/s3";
 import { readBlobOwnership } from "@sampan/registry/meta";
 import { type BucketLocation, type Config, formatBucketLocation } from "../config/config.ts";
-import { encryptionOf } from "../config/s3-encryption.ts";
-import { followS3Keys } from "../config/secret-file.ts";
+import { withAzureAccount } from "../config/secret-file.ts";
 import type { DataDirectory } from "../data-directory/data-directory.ts";
 import { writeFileDurably } from "../data-directory/durable-file.ts";
 import { ownClaims } from "./blob-claims.core.ts";
@@ -31,9 +30,9 @@ import {
 } from "./blob-claims.ts";
 import { directoryClaims } from "./directory-claims.ts";
 import { fingerprintsOf } from "./fingerprints.ts";
+import { openBucket, waitForBucket } from "./open-bucket.ts";
 import { patientBucket, type Retry } from "./patient-store.ts";
 import type { Records } from "./records.ts";
-import { retryUntilUp } from "./shared-store.ts";
 import { checkLinkedBlobs, isMountPoint, prepareTakeOver } from "./take-over.ts";
 import { guardVolume } from "./volume-guard.ts";
 
@@ -47,10 +46,11 @@ export interface OpenBlobs {
 
 /** What the health checks need. */
 export interface BlobStoreState extends Pick<S3Blobs, "listsUploads" | "writeFailures"> {
-  /** The directory, or `s3://BUCKET/PREFIX`. */
+  /** The directory, or the location of the bucket. */
   readonly name: string;
-  /** Set only for S3. */
+  /** Set only for a bucket. */
   readonly readClock?: S3Blobs["readClock"];
+  readonly isInCloud?: boolean;
   /** Throws if the blob store cannot be used. */
   probe(): Promise<void>;
   /** Returns null unless another installation's claim stops deletions. */
@@ -64,7 +64,7 @@ export interface BlobStoreOptions {
   readonly mustBeEmpty?: boolean;
   /** For a recovery: takes the blob store from its former owner, unless that is running. */
   readonly takeOver?: boolean;
-  /** If set, the opening waits for S3 for up to `storeWait`, or until this is aborted. */
+  /** If set, the opening waits for a bucket for up to `storeWait`, or until this is aborted. */
   readonly signal?: AbortSignal;
 }
 
@@ -87,9 +87,11 @@ export async function openBlobStore(
   env: Env,
   options: BlobStoreOptions,
 ): Promise<Result<OpenBlobs, string>> {
-  const { config } = options;
   const { directory } = options.records;
   deletionPausedGauge(env).set(0);
+  const located = await withAzureAccount(options.config);
+  if (!located.ok) return located;
+  const config = located.value;
   let remembered: Remembered | null;
   try {
     remembered = await readRemembered(directory);
@@ -105,7 +107,7 @@ export async function openBlobStore(
   }
   try {
     if (config.blobs === null) return await openFilesystem(env, options);
-    return await openS3(env, { ...options, place: config.blobs, remembered });
+    return await openRemote(env, { ...options, config, place: config.blobs, remembered });
   } catch (error) {
     return err(`cannot open the blob store: ${errorMessage(error)}; fix the cause and start again`);
   }
@@ -180,12 +182,12 @@ async function hasExternalBlobs({ path, blobs }: DataDirectory): Promise<boolean
   return entry.isSymbolicLink() || entry.dev !== (await stat(path)).dev;
 }
 
-interface S3Start extends BlobStoreOptions {
+interface BucketStart extends BlobStoreOptions {
   readonly place: BucketLocation;
   readonly remembered: Remembered | null;
 }
 
-async function openS3(env: Env, start: S3Start): Promise<Result<OpenBlobs, string>> {
+async function openRemote(env: Env, start: BucketStart): Promise<Result<OpenBlobs, string>> {
   const { remembered } = start;
   const { directory, store, sharedBy } = start.records;
   const place = formatBucketLocation(start.place);
@@ -210,7 +212,7 @@ async function openS3(env: Env, start: S3Start): Promise<Result<OpenBlobs, strin
   const owner = former.value ?? known ?? sharedBy ?? env.random.uuid();
   let claimant = await describeClaimant(start, { place, name: place, owner });
   let isOpen = false;
-  const retry: Retry = (call) => (isOpen ? call() : waitForS3(env, start, call));
+  const retry: Retry = (call) => (isOpen ? call() : waitForBucket(env, start, call));
   const opened = await openBucket(env, start, {
     owner,
     retry,
@@ -231,38 +233,34 @@ async function openS3(env: Env, start: S3Start): Promise<Result<OpenBlobs, strin
     },
   });
   if (!opened.ok) return opened;
-  const { blobs, claims, listsUploads, writeFailures, readClock, close } = opened.value;
+  const { blobs, claims, listsUploads, writeFailures, readClock, isInCloud, close } = opened.value;
   try {
     const claim = await claimBlobs(env, patientBucket({ store, blobs, claims }, retry), claimant);
     if (!claim.ok) return claim;
     if (!isClaimed) await remember(directory, { place, owner, claimed: true });
-    env.log.info("storing blobs in S3", { place });
+    env.log.info(`storing blobs in ${start.place.azure ? "Azure" : "S3"}`, { place });
     isOpen = true;
     const { run: watch, takeOverCode } = claim.value;
     const probe = () => probeClaims(claims);
-    const state = { name: place, probe, takeOverCode, listsUploads, writeFailures, readClock };
+    const state = {
+      name: place,
+      probe,
+      takeOverCode,
+      listsUploads,
+      writeFailures,
+      readClock,
+      isInCloud,
+    };
     return ok({ blobs: guardDeletions(blobs, claim.value), watch, state, close });
   } finally {
     if (!isOpen) close();
   }
 }
 
-async function waitForS3<T>(
+async function readBucketOwner(
   env: Env,
-  { config, signal }: S3Start,
-  call: () => Promise<T>,
-): Promise<T> {
-  if (signal === undefined) return call();
-  const { readS3Failure } = await import("@sampan/oci/s3");
-  // At a start, a missing or rejected key is usually a mistake in the settings.
-  const isLasting = (error: unknown): boolean => {
-    const { name, status } = readS3Failure(error instanceof IoError ? error.cause : error);
-    return status === null ? name === "CredentialsProviderError" : status < 500 && status !== 429;
-  };
-  return retryUntilUp(env, { kind: "bucket", waitMs: config.storeWait, signal, isLasting }, call);
-}
-
-async function readBucketOwner(env: Env, start: S3Start): Promise<Result<string | null, string>> {
+  start: BucketStart,
+): Promise<Result<string | null, string>> {
   const opened = await openBucket(env, start, { owner: null });
   if (!opened.ok) return opened;
   return ok(await opened.value.readOwner().finally(opened.value.close));
@@ -295,53 +293,6 @@ async function describeClaimant(
     isShared: records.sharedBy !== null,
     takeOverCode: config.blobsTakeOver,
   };
-}
-
-async function openBucket(
-  env: Env,
-  start: Pick<S3Start, "config" | "place">,
-  writing: Pick<OpenS3Options, "owner" | "inspect" | "retry" | "temporaryDirectories">,
-): Promise<Result<S3Blobs, string>> {
-  const { config } = start;
-  const keys = await followS3Keys(env, config, "blobs");
-  if (!keys.ok) return keys;
-  const { openS3Blobs } = await loadS3();
-  const { chooseRegion } = await import("@sampan/oci/s3");
-  const { bucket, prefix } = start.place;
-  const target = {
-    bucket,
-    endpoint: config.s3Endpoint,
-    pathStyle: config.s3PathStyle ?? config.s3Endpoint !== null,
-    credentials: null,
-    readCredentials: keys.value,
-    encryption: encryptionOf(config.s3Encryption, config.s3KmsKeyId),
-  };
-  const location = { ...target, region: config.s3Region, prefix: `${prefix}blobs/` };
-  return await openS3Blobs(env, {
-    place: { ...target, region: await chooseRegion(env, location) },
-    prefix,
-    redirectSeconds: config.s3Redirect === null ? null : Math.floor(config.s3Redirect / 1000),
-    ...writing,
-    checksums: checksumsOf(config),
-    conditionalWrites: config.s3ConditionalWrites,
-    partBytes: config.s3PartSize,
-    idleTimeoutMs: config.s3IdleTimeout,
-  });
-}
-
-/**
- * Loads the AWS SDK on demand, to save memory and startup time without S3. Its warning about future
- * Node requirements is turned off, because operators cannot act on it.
- */
-async function loadS3(): Promise<typeof import("@sampan/registry/blobs/s3")> {
-  process.env["AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED"] ??= "true";
-  return await import("@sampan/registry/blobs/s3");
-}
-
-/** `auto` honours the variable with which AWS' own tools switch checksums off. */
-function checksumsOf({ s3Checksums }: Config): Config["s3Checksums"] {
-  const isOff = process.env["AWS_REQUEST_CHECKSUM_CALCULATION"]?.toUpperCase() === "WHEN_REQUIRED";
-  return s3Checksums === "auto" && isOff ? "off" : s3Checksums;
 }
 
 interface Remembered {

@@ -24,11 +24,12 @@ const awaited = {
   cluster: "the metadata cluster",
   database: "the metadata database",
   bucket: "S3",
+  container: "Azure Blob Storage",
   stores: "the metadata store or the blob store",
 };
 
 export interface StoreWait {
-  readonly kind: SharedStoreKind | "bucket" | "stores";
+  readonly kind: keyof typeof awaited;
   /** Returns true for an `unavailable` error that waiting is unlikely to end. */
   readonly isLasting?: (error: unknown) => boolean;
   readonly waitMs: number;

@@ -52,9 +52,7 @@ export const storesChecks: readonly HealthCheck<StoresDeps>[] = [
     async run({ clock, blobState: { name, probe } }) {
       const failure = await failureOf(clock, probe);
       if (failure === null) return [];
-      const remedy = name.startsWith("s3://")
-        ? "Check that the S3 service is running, that the bucket exists, and that the keys are valid."
-        : "Mount the directory, and make it writable for the registry's user.";
+      const remedy = remediesFor(name).unreachable;
       return [{ object: name, message: `The blob store cannot be used: ${failure}.`, remedy }];
     },
   },
@@ -91,9 +89,7 @@ export const storesChecks: readonly HealthCheck<StoresDeps>[] = [
       if (failures === null || Math.abs(clock.now() - failures.lastMs) >= failureShownMs) return [];
       const severity = failures.uploads < 3 ? "warning" : "error";
       const message = `The last upload to the bucket failed: ${failures.lastError}.`;
-      const remedy =
-        "Check that the keys have `s3:PutObject` and may use the encryption key, " +
-        "and that the bucket has space. Then push again.";
+      const remedy = `${remediesFor(name).unwritable} Then push again.`;
       return [{ object: name, severity, message, remedy, sinceMs: failures.firstMs }];
     },
   },
@@ -116,6 +112,30 @@ export const storesChecks: readonly HealthCheck<StoresDeps>[] = [
     },
   },
 ];
+
+function remediesFor(blobStore: string): Record<"unreachable" | "unwritable", string> {
+  if (blobStore.startsWith("s3://")) {
+    return {
+      unreachable:
+        "Check that the S3 service is running, that the bucket exists, and that the keys are valid.",
+      unwritable:
+        "Check that the keys have `s3:PutObject` and may use the encryption key, " +
+        "and that the bucket has space.",
+    };
+  }
+  if (blobStore.startsWith("azure://")) {
+    return {
+      unreachable:
+        "Check that the container exists, that the account's firewall admits this host, " +
+        "and that the key is current or the SAS has not expired.",
+      unwritable:
+        "Check that the identity has the role Storage Blob Data Contributor or the SAS may write, " +
+        "and that the container has no immutability policy.",
+    };
+  }
+  const mount = "Mount the directory, and make it writable for the registry's user.";
+  return { unreachable: mount, unwritable: mount };
+}
 
 function databaseRemedy({ sharedBy, database }: StoresDeps["records"]): string {
   if (sharedBy === null)
