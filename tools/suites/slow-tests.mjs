@@ -32,6 +32,7 @@ export const slowTests = [
   "packages/cli/src/kv/verbs.test.ts",
   "packages/cli/src/main.test.ts",
   "packages/cli/src/node/join.test.ts",
+  "packages/cli/src/other-systems.test.ts",
   "packages/cli/src/process.test.ts",
   "packages/cli/src/secret-source.test.ts",
   "packages/cli/src/state/apply.test.ts",

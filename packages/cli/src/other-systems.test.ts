@@ -23,6 +23,7 @@ async function simulate(context: TestContext, platform: "darwin" | "win32") {
   const attempts = join(home, "attempts");
   await writeFile(attempts, "");
   const env = {
+    NODE_OPTIONS: `--require ${JSON.stringify(preload)}`,
     HOME: home,
     TMPDIR: home,
     TEMP: home,
@@ -32,7 +33,7 @@ async function simulate(context: TestContext, platform: "darwin" | "win32") {
   };
   /** Returns both outputs. */
   async function node(args: readonly string[], { code = 0, input = "" } = {}): Promise<string> {
-    const child = spawn(process.execPath, ["--require", preload, ...args], { cwd: home, env });
+    const child = spawn(process.execPath, args, { cwd: home, env });
     context.after(() => child.kill());
     child.stdin.end(input);
     const ended = once(child, "close");
@@ -119,7 +120,7 @@ test("the client commands and the store's client need no addon or other program"
   await sampan("backup create backups");
   const [, supernode, token] = /agent join (\S+) --token (\S+)/.exec(terminal.output()) ?? [];
   const peer = `--agent off --supernode ${supernode} --token ${token}`;
-  match(await sampan(`get ${origin.url}/file ${peer}`), /temporary peer/);
+  match(await sampan(`get ${origin.url}/other ${peer}`), /temporary peer/);
   deepEqual(
     (await readdir(home)).filter((name) => name.includes("dfget")),
     [],
