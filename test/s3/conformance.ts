@@ -5,8 +5,8 @@ import { randomUUID } from "node:crypto";
 import { openDestination } from "@sampan/backup";
 import { destinationConformance } from "@sampan/backup/testing";
 import { createNodeEnv } from "@sampan/env/node";
-import { blobStoreConformance } from "@sampan/registry/blobs/conformance";
-import { type OpenS3Options, openS3Blobs, type S3Blobs } from "@sampan/registry/blobs/s3";
+import type { OpenS3Options } from "@sampan/registry/blobs/s3";
+import { asOwner, bucketConformance } from "./bucket-conformance.ts";
 
 const place: OpenS3Options["place"] = JSON.parse(process.argv[2] ?? "");
 const quiet = { level: "error", format: "json", stream: { write: () => undefined } } as const;
@@ -16,30 +16,8 @@ for (const [name, mode] of [
   ["with checksums and conditional writes", "on"],
   ["without checksums or conditional writes", "off"],
 ] as const) {
-  blobStoreConformance(name, async () => {
-    const prefix = `${randomUUID()}/`;
-    const open = async (): Promise<S3Blobs> => {
-      const opened = await openS3Blobs(env, {
-        place,
-        prefix,
-        owner: "conformance",
-        redirectSeconds: null,
-        checksums: mode,
-        conditionalWrites: mode,
-      });
-      if (!opened.ok) throw new Error(opened.error);
-      return opened.value;
-    };
-    const first = await open();
-    const second = await open();
-    return {
-      blobs: first.blobs,
-      reopen: () => second.blobs,
-      async dispose(): Promise<void> {
-        first.close();
-        second.close();
-      },
-    };
+  bucketConformance(env, name, async () => {
+    return { ...asOwner, place, prefix: `${randomUUID()}/`, checksums: mode, conditionalWrites: mode };
   });
 }
 
