@@ -39,7 +39,7 @@ export interface ThreadData {
   /** See `Capacity.isTight`. */
   readonly isTight: boolean;
   /** Shared memory with the ID of the task that the thread is evaluating at this moment, or 0. */
-  readonly evaluating: Float64Array;
+  readonly evaluating: BigInt64Array;
 }
 
 /**

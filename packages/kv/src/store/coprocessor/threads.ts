@@ -82,7 +82,7 @@ class QueryThread {
   readonly #env: Env;
   readonly #stopped: AbortSignal;
   readonly #worker: Worker;
-  readonly #evaluating = new Float64Array(new SharedArrayBuffer(8));
+  readonly #evaluating = new BigInt64Array(new SharedArrayBuffer(8));
   readonly #running = new Map<number, Running>();
   #lastId = 0;
   #idleTimer: Timer | null = null;
@@ -132,7 +132,7 @@ class QueryThread {
     signal.addEventListener("abort", cancel);
     // A task that waits for the disk, or for another task, is no reason to end the thread.
     const endIfStuck = (): void => {
-      if (this.#evaluating[0] === id) this.#end("a request ran past its deadline");
+      if (this.#evaluatingId() === id) this.#end("a request ran past its deadline");
       else stuck = clock.timer(graceMs, endIfStuck);
     };
     let stuck = clock.timer(deadlineMs + graceMs - clock.monotonic(), endIfStuck);
@@ -172,12 +172,17 @@ class QueryThread {
     this.#worker.postMessage(request);
   }
 
+  /** Only an atomic read is sure to see the other thread's latest write, and all of it. */
+  #evaluatingId(): number {
+    return Number(Atomics.load(this.#evaluating, 0));
+  }
+
   /** Fails the task that the thread was evaluating, or else its oldest. Clients retry the others. */
   #end(why: string): void {
     if (this.hasEnded) return;
     this.hasEnded = true;
     this.#idleTimer?.cancel();
-    const blamed = this.#evaluating[0] || this.#running.keys().next().value;
+    const blamed = this.#evaluatingId() || this.#running.keys().next().value;
     void this.#worker.terminate();
     const ending = {
       type: "failure",

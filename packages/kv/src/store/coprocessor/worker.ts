@@ -82,9 +82,9 @@ async function runTask(id: number, task: Task): Promise<Run> {
 
 /** If the thread gets stuck or runs out of memory, the main thread sees which task has caused it. */
 function onBehalfOf<T>(id: number, evaluate: () => T): T {
-  evaluating[0] = id;
+  Atomics.store(evaluating, 0, BigInt(id));
   const result = evaluate();
-  evaluating[0] = 0;
+  Atomics.store(evaluating, 0, 0n);
   return result;
 }
 
