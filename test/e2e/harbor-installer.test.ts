@@ -89,6 +89,19 @@ test("the translation avoids Harbor's database and prefix, and a weaker connecti
   equal((await load(full.replace("s3.example.com", "https://a/b")))["blobs"], undefined);
 });
 
+test("Azure storage is translated without its key", async () => {
+  const azure = (fields: string) => `hostname: a.test\nstorage_service:\n  azure: {${fields}}\n`;
+  const text = azure("accountname: acct, accountkey: hidden, container: images, realm: core.test");
+  const { blobs, azureAccount, azureEndpoint, azureRedirect } = await load(text);
+  deepEqual(
+    [blobs, azureAccount, azureEndpoint, azureRedirect],
+    ["azure://images/sampan", "acct", "https://acct.blob.core.test", "20m"],
+  );
+  doesNotMatch(JSON.stringify(translateInstaller(text)), /hidden/);
+  match(JSON.stringify(translateInstaller(text).findings), /set azureKeyFile/);
+  equal((await load(azure("container: images")))["blobs"], undefined);
+});
+
 test("Sampan loads the translation whichever value is wrong", async () => {
   for (const [line] of full.matchAll(/\w+: .+/g)) {
     for (const value of ["", "[a]", "a b", "99999", "a:b", '"/a\\nauth: none"']) {

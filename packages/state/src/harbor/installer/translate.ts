@@ -40,10 +40,16 @@ const remarks: readonly (readonly [RegExp, Finding["type"], string])[] = [
     "set s3AccessKeyFile and s3SecretKeyFile",
   ],
   [/^storage_service\.s3\.keyid/, "missing", "set s3KmsKeyId to encrypt blobs with this key"],
+  [/^storage_service\.azure(?=\.accountkey)/, "secret", "set azureKeyFile"],
   [
-    /^storage_service\.(azure|gcs|oss|swift)/,
+    /^storage_service\.azure\.(credentials|serviceurl)/,
     "missing",
-    "Sampan stores blobs in files or in S3; this file uses its data directory",
+    "Sampan uses an account key, a SAS or workload identity; for another host, set azureEndpoint",
+  ],
+  [
+    /^storage_service\.(gcs|oss|swift)/,
+    "missing",
+    "Sampan stores blobs in files, S3 or Azure; this file uses its data directory",
   ],
   [/^external_database\.harbor\.password/, "secret", "set storePasswordFile"],
 ];
@@ -87,6 +93,7 @@ export function translateInstaller(text: string): Translation {
     ...listening,
     ...store(harbor),
     ...s3(harbor),
+    ...azure(harbor),
     ...operation(harbor),
   };
   values.delete("_version");
@@ -164,13 +171,12 @@ function store({ take, report }: Installer): Settings {
   return { store: `postgres://${user}@${address}/${name}${query}` };
 }
 
-function s3({ take, report }: Installer): Settings {
+function s3(harbor: Installer): Settings {
+  const { take, report } = harbor;
   const at = "storage_service.s3";
   const bucket = take(`${at}.bucket`, matching(/^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/));
   if (bucket === undefined) return {};
-  // Harbor's objects are under ROOT/docker/.
-  const root = posix.resolve("/", take(`${at}.rootdirectory`, String) ?? "");
-  const blobs = `s3://${bucket}/${root.startsWith("/sampan") ? "blobs-of-sampan" : "sampan"}`;
+  const blobs = `s3://${bucket}/${ownPrefix(harbor, at)}`;
   const scheme = take(`${at}.secure`, flag) === false ? "http" : "https";
   const endpoint = take(`${at}.regionendpoint`, String);
   const s3Endpoint =
@@ -181,9 +187,6 @@ function s3({ take, report }: Installer): Settings {
     return {};
   }
   report("changed", at, `Sampan stores its own copy of the blobs under ${blobs}`);
-  const isDirect = ["disable", "disabled"].map((name) =>
-    take(`storage_service.redirect.${name}`, flag),
-  );
   const encrypts = take(`${at}.encrypt`, flag) === true;
   const s3KmsKeyId = encrypts ? take(`${at}.keyid`, matching(/^[!-~]{1,2048}$/)) : undefined;
   const mode = s3KmsKeyId === undefined ? "sse-s3" : "sse-kms";
@@ -194,8 +197,39 @@ function s3({ take, report }: Installer): Settings {
     s3PathStyle: take(`${at}.forcepathstyle`, flag),
     s3Encryption: encrypts ? mode : undefined,
     s3KmsKeyId,
-    s3Redirect: isDirect.includes(true) ? undefined : "20m",
+    s3Redirect: redirect(harbor),
   };
+}
+
+function azure(harbor: Installer): Settings {
+  const { take, report } = harbor;
+  const at = "storage_service.azure";
+  const container = take(`${at}.container`, matching(/^(?=.{3,63}$)[a-z0-9]+(-[a-z0-9]+)*$/));
+  const azureAccount = take(`${at}.accountname`, matching(/^[a-z0-9]{3,24}$/));
+  if (container === undefined && azureAccount === undefined) return {};
+  if (container === undefined || azureAccount === undefined) {
+    report("missing", at, "container and accountname are both needed; set blobs and azureAccount");
+    return {};
+  }
+  const blobs = `azure://${container}/${ownPrefix(harbor, at)}`;
+  report("changed", at, `Sampan stores its own copy of the blobs under ${blobs}`);
+  const realm = take(`${at}.realm`, matching(/^[a-z0-9-]{1,63}(\.[a-z0-9-]{1,63}){1,5}$/));
+  const isPublic = realm === undefined || realm === "core.windows.net";
+  const azureEndpoint = isPublic ? undefined : `https://${azureAccount}.blob.${realm}`;
+  return { blobs, azureAccount, azureEndpoint, azureRedirect: redirect(harbor) };
+}
+
+/** Returns a prefix apart from Harbor's objects, which are under ROOT/docker/. */
+function ownPrefix({ take }: Installer, at: string): string {
+  const root = posix.resolve("/", take(`${at}.rootdirectory`, String) ?? "");
+  return root.startsWith("/sampan") ? "blobs-of-sampan" : "sampan";
+}
+
+function redirect({ take }: Installer): string | undefined {
+  const isDirect = ["disable", "disabled"].map((name) =>
+    take(`storage_service.redirect.${name}`, flag),
+  );
+  return isDirect.includes(true) ? undefined : "20m";
 }
 
 const logLevels = new Map(
