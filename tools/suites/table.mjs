@@ -212,7 +212,12 @@ const suites = [
     ...usesRelease,
   },
   // An ordinary user starts and tests a clone, in a Debian that has no compiler. Skipped without root.
-  { name: "rootless", command: "npm run --silent clients -- rootless", ...soakAlone, runtime: "local" },
+  {
+    name: "rootless",
+    command: "npm run --silent clients -- rootless",
+    ...soakAlone,
+    runtime: "local",
+  },
   // The addon's tests under the address, leak and undefined-behaviour sanitizers.
   { name: "asan", command: "node packages/rocksdb/asan.mjs", ...soakAlone },
   // Slow clients and login storms must not delay other requests.

@@ -42,7 +42,10 @@ export async function planDownload(wanted, state, settings = {}) {
   };
   const options = [
     ...["--quiet", "--yes", "--config-file", join(state, "apt.conf")],
-    ...Object.entries({ ...folders, ...settings }).flatMap(([name, path]) => ["-o", `${name}=${path}`]),
+    ...Object.entries({ ...folders, ...settings }).flatMap(([name, path]) => [
+      "-o",
+      `${name}=${path}`,
+    ]),
   ];
   const env = { ...process.env, LC_ALL: "C" };
   // One broken source fails the update, although the others may have all that is needed.

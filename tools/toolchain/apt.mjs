@@ -1,14 +1,7 @@
 // Unpacks the distribution's packages into a folder, without root. apt reads the system's sources, keys
 // and proxy, so it verifies what it downloads as usual, but it keeps its state in our folder.
 
-import {
-  mkdirSync,
-  readdirSync,
-  readlinkSync,
-  renameSync,
-  rmSync,
-  symlinkSync,
-} from "node:fs";
+import { mkdirSync, readdirSync, readlinkSync, renameSync, rmSync, symlinkSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { whyTooOld } from "../../packages/rocksdb/toolchain.mjs";
 import { planDownload } from "./apt-download.mjs";

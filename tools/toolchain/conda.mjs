@@ -1,6 +1,6 @@
 // Installs a compiler and RocksDB from conda-forge into a folder, with micromamba, mamba or conda.
 
-import { rmSync, symlinkSync } from "node:fs";
+import { existsSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { machine } from "node:os";
 import { join } from "node:path";
 import { run } from "./run.mjs";
@@ -30,8 +30,13 @@ export async function installWithConda({ program, prefix, downloads, announce })
   );
   await run(program, [...create, "--quiet"], env);
   for (const folder of ["include", "lib"]) symlinkSync(join(root, folder), join(prefix, folder));
+  const compiler = join(root, "bin", `${machine()}-conda-linux-gnu-g++`);
+  // The compiler's own run path is not quoted, so a space in it would break every link.
+  const rules = (await run(compiler, ["-print-file-name=specs"])).trim();
+  if (existsSync(rules))
+    writeFileSync(rules, readFileSync(rules, "utf8").replace(/%\{!static:-rpath .*?\/lib\}/, ""));
   return {
-    compiler: join(root, "bin", `${machine()}-conda-linux-gnu-g++`),
+    compiler,
     // Node has already loaded the system's libstdc++, which may be older than this compiler's.
     flags: ["-static-libstdc++", "-Wl,--exclude-libs,ALL"],
     searchPaths: {},
