@@ -3,23 +3,25 @@
 import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { cp, mkdir, readdir, readFile, symlink, writeFile } from "node:fs/promises";
+import { cp, mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { type TestContext, test } from "node:test";
+import { after, type TestContext, test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { main } from "./main.ts";
-import { pushImage } from "./testing/admin-session.ts";
-import { createDirectory, password, up } from "./testing/running-server.ts";
+import { buildImage } from "@sampan/oci/testing";
 import { startScriptedServer } from "./testing/scripted-server.ts";
-import { createTestTerminal } from "./testing/terminal.ts";
 
 const packages = fileURLToPath(new URL("../../", import.meta.url));
 const preload = join(packages, "cli/dist/testing/other-system.js");
+const program = join(packages, "cli/bin/sampan.cjs");
+const password = "correct-horse-battery";
+const scratch = await mkdtemp(join(tmpdir(), "sampan-systems-"));
+after(() => rm(scratch, { recursive: true }));
 const linuxAdvice = /apt-get|g\+\+|util-linux/;
 
 async function simulate(context: TestContext, platform: "darwin" | "win32") {
-  const home = await createDirectory(context);
+  const home = await mkdtemp(join(scratch, platform));
   const attempts = join(home, "attempts");
   await writeFile(attempts, "");
   const env = {
@@ -46,29 +48,28 @@ async function simulate(context: TestContext, platform: "darwin" | "win32") {
     home,
     node,
     sampan: (line: string, options?: Parameters<typeof node>[1]) =>
-      node([join(packages, "cli/bin/sampan.cjs"), ...line.split(" ")], options),
+      node([program, ...line.split(" ")], options),
     attempts: async () => (await readFile(attempts, "utf8")).split("\n").filter(Boolean),
   };
 }
 
-/** Returns the address of PD. */
-async function startStore(context: TestContext): Promise<string> {
-  const stopped = async () => {
-    terminal.stop();
+/** Starts a server on Linux, and returns its greeting. The bundle loads faster than this process could. */
+function serve(context: TestContext, line: string, settings: NodeJS.ProcessEnv): Promise<string> {
+  const env = { ...process.env, SAMPAN_ADVISORY_FEED: "off", ...settings };
+  const child = spawn(process.execPath, [program, ...line.split(" ")], { cwd: scratch, env });
+  const [errors, ended] = [text(child.stderr), once(child, "close")];
+  context.after(async () => {
+    child.kill("SIGKILL");
     await ended;
-  };
-  context.after(stopped);
-  const environment = {
-    SAMPAN_DATA: join(await createDirectory(context), "data"),
-    SAMPAN_PD_LISTEN: "127.0.0.1:0",
-    SAMPAN_STORE_LISTEN: "127.0.0.1:0",
-    SAMPAN_STATUS_LISTEN: "off",
-    SAMPAN_DRAIN_TIMEOUT: "0s",
-  };
-  const terminal = createTestTerminal({ environment });
-  const ended = main(["kv", "up"], terminal);
-  await Promise.race([terminal.printed("Stop with Ctrl-C"), ended]);
-  return /placement driver +(\S+)/.exec(terminal.output())?.[1] ?? "";
+  });
+  return new Promise((resolve, reject) => {
+    let said = "";
+    child.stdout.on("data", (chunk) => {
+      said += chunk;
+      if (said.includes("Stop with Ctrl-C")) resolve(said);
+    });
+    void ended.then(async () => reject(new Error(await errors)));
+  });
 }
 
 const clientProgram = (pd: string): string => `
@@ -91,14 +92,26 @@ test("the install script says nothing and compiles nothing on macOS and Windows"
 });
 
 test("the client commands and the store's client need no addon or other program", async (context) => {
-  const { url, terminal } = await up(context, await createDirectory(context), {
-    SAMPAN_ADMIN_PASSWORD: password,
-    SAMPAN_SUPERNODE_LISTEN: "127.0.0.1:0",
+  const free = "127.0.0.1:0";
+  const [greeting, store] = await Promise.all([
+    serve(context, `up --data registry --listen ${free} --admin-listen off`, {
+      SAMPAN_ADMIN_PASSWORD: password,
+      SAMPAN_SUPERNODE_LISTEN: free,
+    }),
+    serve(context, `kv up --data store --pd-listen ${free} --store-listen ${free}`, {
+      SAMPAN_STATUS_LISTEN: "off",
+    }),
+  ]);
+  const [url, host] = /http:\/\/([^\s/]+)/.exec(greeting) ?? [];
+  const [, pd = ""] = /placement driver +(\S+)/.exec(store) ?? [];
+  const { manifest, config } = buildImage([]);
+  const origin = await startScriptedServer(context, ({ path }) => {
+    if (!path.startsWith("/v2/")) return { status: 200, body: "content" };
+    const { bytes, mediaType } = path.includes("/manifests/") ? manifest : config;
+    const headers = { "content-type": mediaType };
+    return { status: 200, body: Buffer.from(bytes).toString(), headers };
   });
-  await pushImage(url, "library/app", "1");
-  const { host } = new URL(url);
-  const pd = await startStore(context);
-  const origin = await startScriptedServer(context, () => ({ status: 200, body: "content" }));
+  const image = `${new URL(origin.url).host}/app:1`;
 
   const windows = await simulate(context, "win32");
   const systems = { darwin: await simulate(context, "darwin"), win32: windows };
@@ -106,7 +119,7 @@ test("the client commands and the store's client need no addon or other program"
     await sampan(`login ${url} --user admin --password-stdin`, { input: password });
     const input = `projects:\n  - name: ${platform}\n`;
     match(await sampan("apply -f -", { input }), /applied 1 change/);
-    const copied = await sampan(`artifact copy ${host}/library/app:1 ${host}/${platform}/app`);
+    const copied = await sampan(`artifact copy ${image} ${host}/${platform}/app`);
     match(copied, /^copied /m);
     await sampan(`get ${origin.url}/file --agent off`);
     equal(await readFile(join(home, "file"), "utf8"), "content");
@@ -118,7 +131,7 @@ test("the client commands and the store's client need no addon or other program"
   // These sync directories, and the name would be a path on Windows.
   const { home, sampan } = windows;
   await sampan("backup create backups");
-  const [, supernode, token] = /agent join (\S+) --token (\S+)/.exec(terminal.output()) ?? [];
+  const [, supernode, token] = /agent join (\S+) --token (\S+)/.exec(greeting) ?? [];
   const peer = `--agent off --supernode ${supernode} --token ${token}`;
   match(await sampan(`get ${origin.url}/other ${peer}`), /temporary peer/);
   deepEqual(
