@@ -69,8 +69,8 @@ if (name === "prepare") {
   const isServer = name === "start" || name === "demo";
   const isGivenAddon = runtime !== "local" || process.env.SAMPAN_ROCKSDB_ADDON !== undefined;
   const compiles = !(isServer && isGivenAddon) || findToolchain().problem === null;
+  if (compiles) await requireSystem();
   if (builds) {
-    if (compiles) await requireSystem();
     await withCloneLocked(async () => {
       await install();
       await build(compiles);
