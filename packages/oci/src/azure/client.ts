@@ -139,7 +139,10 @@ export class AzureClient {
       token = await this.#tokens.get(credentials);
       headers["authorization"] = `Bearer ${token}`;
     }
-    const response = await this.#exchange(this.#httpRequest(request, url, headers));
+    const dropped = new AbortController();
+    const signal =
+      request.abortSignal instanceof AbortSignal ? request.abortSignal : dropped.signal;
+    const response = await this.#exchange({ ...this.#httpRequest(request, url, headers), signal });
     const { status } = response;
     if (status >= 300 || !isFromAzure(response)) {
       response.discard();
@@ -148,9 +151,12 @@ export class AzureClient {
     }
     const answer = { request, status, headers: headersOf(response, request) };
     if (request.streamResponseStatusCodes?.has(status) === true) {
-      // The SDK stops listening when its reader leaves, and an unheard error would end the process.
-      const stream = Readable.from(response.stream(), { highWaterMark: 1 }).on("error", () => {});
-      return { ...answer, readableStreamBody: stream };
+      // The SDK would reject such a response without closing its connection.
+      if (response.header("content-length") === null || !response.header("etag")) {
+        dropped.abort();
+        throw malformed("the response lacks the blob's length or ETag; check the proxy");
+      }
+      return { ...answer, readableStreamBody: streamOf(response, dropped) };
     }
     const document = await response.bytes(documentBytesMax).catch((error: unknown) => {
       throw failureOfNetwork(error);
@@ -172,7 +178,6 @@ export class AzureClient {
       repeatable: true,
       mayWait: (silentMs) => silentMs < silentMsMax,
       ...(open !== undefined && { body: { bytes, open } }),
-      ...(request.abortSignal instanceof AbortSignal && { signal: request.abortSignal }),
     };
   }
 
@@ -187,6 +192,25 @@ export class AzureClient {
     };
     return (await aroundAttempt(() => this.#serviceClock.observe(attempt))).received;
   }
+}
+
+/** Unlike `Readable.from`, this frees the connection at once, also before the first read or during one. */
+function streamOf(response: HttpResponse, dropped: AbortController): Readable {
+  const chunks = response.stream()[Symbol.asyncIterator]();
+  const stream: Readable = new Readable({
+    read() {
+      chunks.next().then(
+        ({ done, value }) => stream.push(done === true ? null : value),
+        (error: Error) => stream.destroy(error),
+      );
+    },
+    destroy(error, callback) {
+      if (!stream.readableEnded) dropped.abort();
+      callback(error);
+    },
+  });
+  // The SDK stops listening when its reader leaves, and an unheard error would end the process.
+  return stream.on("error", () => {});
 }
 
 /** The SDK exports no constructor for its headers, so this reuses a copy of the request's. */

@@ -49,6 +49,7 @@ const knownCodes = new Map<string, readonly [AzureFailureKind, string]>([
         "identity needs the role Storage Blob Data Contributor",
     ],
   ],
+  ["ResourceNotFound", ["rejected", "check the endpoint, the account and the container"]],
   ["InvalidUri", ["rejected", "check the endpoint and the account's name"]],
   ["InvalidResourceName", ["other", "the name of the container or the prefix is not valid"]],
   ["BlobArchived", ["denied", archived]],

@@ -4,7 +4,7 @@
 // A listing cannot start after a given name, and its markers are opaque. To start in the middle without
 // reading all that comes before, this lists the folders first and enters only those that matter.
 
-import type { BlobItem, ContainerClient } from "@azure/storage-blob";
+import type { BlobHierarchyListSegment, BlobItem, ContainerClient } from "@azure/storage-blob";
 import type { ObjectKeys } from "../objects/objects.ts";
 import { createProgressCheck, incompleteListing } from "../objects/requests.ts";
 import type { AzureClient } from "./client.ts";
@@ -95,8 +95,10 @@ async function readPage(
     // The marker is the last element, and is empty on the last page.
     if (typeof continuationToken !== "string") break;
     const names = segment.blobItems.filter(isBlob).map(({ name }) => name);
-    if ("blobPrefixes" in segment && segment.blobPrefixes !== undefined) {
-      names.push(...segment.blobPrefixes.map(({ name }) => name));
+    const { blobPrefixes = [] }: BlobHierarchyListSegment = segment;
+    // The SDK separates the folders from the blobs.
+    if (blobPrefixes.length > 0) {
+      names.push(...blobPrefixes.map(({ name }) => name));
       names.sort(compare);
     }
     return { names, marker: continuationToken };

@@ -11,6 +11,7 @@ import { buffer } from "node:stream/consumers";
 import type { BlockBlobClient } from "@azure/storage-blob";
 import { type Env, errorCode, IoError } from "@sampan/env";
 import type { AzureTarget } from "../objects/azure-target.ts";
+import { readFailure } from "../objects/failure.ts";
 import {
   largeWriteTimeoutFactor,
   type Multipart,
@@ -175,10 +176,22 @@ export class AzureObjects implements Objects {
     this.#client.close();
   }
 
-  #call<T>(what: string, key: string, attempt: (blob: BlockBlobClient) => Promise<T>): Promise<T> {
-    return this.#client.call(what, (service) =>
-      attempt(service.getContainerClient(this.#container).getBlockBlobClient(key)),
-    );
+  async #call<T>(
+    what: string,
+    key: string,
+    attempt: (blob: BlockBlobClient) => Promise<T>,
+  ): Promise<T> {
+    try {
+      return await this.#client.call(what, (service) =>
+        attempt(service.getContainerClient(this.#container).getBlockBlobClient(key)),
+      );
+    } catch (error) {
+      // Azure documents this code for a soft-deleted blob, but also sends it for a wrong account.
+      const isUnclear =
+        error instanceof IoError && readFailure(error.cause).name === "ResourceNotFound";
+      if (!isUnclear || (await this.list(key, null, 1)).keys[0] === key) throw error;
+      throw new IoError("not-found", `${what}: the blob does not exist`, error.cause);
+    }
   }
 
   /** A body that nobody starts to read is dropped, because it would hold its connection forever. */

@@ -11,6 +11,7 @@ import {
 import { type Clock, IoError } from "@sampan/env";
 import { SingleFlight } from "@sampan/env/async";
 import type { AzureTarget } from "../objects/azure-target.ts";
+import { AzureFailure } from "../objects/failure.ts";
 import type { AzureClient } from "./client.ts";
 import { malformed } from "./errors.ts";
 
@@ -46,8 +47,11 @@ export class UrlSigner {
     const { account, container, endpoint } = this.#target;
     const credentials = await this.#client.credentials();
     if (credentials.type === "sas") {
-      const remedy = "use an account key or workload identity, or turn redirects off";
-      throw new IoError("io", `cannot redirect pulls with a SAS; ${remedy}`);
+      const message =
+        "a SAS cannot sign the URLs of redirects; use an account key or workload identity, or " +
+        "turn redirects off";
+      const failure = { name: "CredentialsProviderError", status: null, message };
+      throw new IoError("io", `sign: ${message}`, new AzureFailure("other", failure));
     }
     const path = [container, ...blobName.split("/")].map(encodeURIComponent).join("/");
     const url = `${endpoint.replace(/\/+$/, "")}/${path}`;
