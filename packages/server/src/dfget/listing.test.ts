@@ -1,9 +1,9 @@
-import { deepEqual, equal, rejects } from "node:assert/strict";
+import { deepEqual, equal, rejects, throws } from "node:assert/strict";
 import { test } from "node:test";
 import { err, ok } from "@sampan/env";
 import { createSimulatedWorld } from "@sampan/env/simulated";
 import { createMemoryFileSource, type OriginSource } from "@sampan/p2p/files";
-import { listDownloads } from "./listing.ts";
+import { checkDistinct, listDownloads } from "./listing.ts";
 
 test("a listing sleeps through an announced wait, unless that passes the time limit", async () => {
   const world = createSimulatedWorld(1);
@@ -30,4 +30,12 @@ test("a listing sleeps through an announced wait, unless that passes the time li
   await rejects(list(10_000), /passes the limit of 10 s/);
   equal((await list(null))[0].path, "model.bin");
   deepEqual(notices, ["rate limit; the source asks for a wait of 50 s; waiting"]);
+});
+
+test("names that differ only in case are refused where one file would replace the other", () => {
+  const files = [{ path: "docs/README" }, { path: "other" }, { path: "docs/readme" }];
+  checkDistinct(files, "linux");
+  checkDistinct(files.slice(1), "darwin");
+  throws(() => checkDistinct(files, "win32"), /"docs\/README" and "docs\/readme" are one file/);
+  throws(() => checkDistinct([{ path: "\u00e9" }, { path: "e\u0301" }], "darwin"), /one file/);
 });

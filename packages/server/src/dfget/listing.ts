@@ -51,10 +51,30 @@ export async function listDownloads(
     const listed = accepted(await listFiles(file, { ...directory, origin, s3 }, signal));
     files = listed.map((each) => ({ ...each, digest: null }));
   }
+  checkDistinct(files, process.platform);
   const [first, ...rest] = files;
   if (first !== undefined) return [first, ...rest];
   const cause = directory?.include ? "no file matches --include-files" : "it lists no files";
   throw new IoError("empty", `${cause}; check the URL`);
+}
+
+/** Throws if one file would replace another, as macOS and Windows by default ignore the case of names. */
+export function checkDistinct(
+  files: readonly Pick<HubFile, "path">[],
+  platform: NodeJS.Platform,
+): void {
+  if (platform !== "darwin" && platform !== "win32") return;
+  const seen = new Map<string, string>();
+  for (const { path } of files) {
+    const folded = path.normalize().toLowerCase();
+    const other = seen.get(folded);
+    if (other !== undefined) {
+      const names = `${JSON.stringify(other)} and ${JSON.stringify(path)}`;
+      const remedy = "select one of them with --include-files";
+      throw new IoError("name-clash", `${names} are one file on this system; ${remedy}`);
+    }
+    seen.set(folded, path);
+  }
 }
 
 /** Returns true if the path is a file with that content. */
