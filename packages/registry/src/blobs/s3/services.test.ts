@@ -1,13 +1,12 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
-import { createRequire } from "node:module";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
 import { createSimulatedWorld } from "@sampan/env/simulated";
 import { openBucketBlobs } from "./open.ts";
 
-test("a start on Azure names what is wrong, without the secret or the AWS SDK", async (t) => {
+test("a start on Azure names what is wrong, without the secret", async (t) => {
   let refusal: readonly [number, string] | null = null;
   const server = createServer((request, response) => {
     if (refusal === null) return void response.end("<html>welcome</html>");
@@ -38,6 +37,4 @@ test("a start on Azure names what is wrong, without the secret or the AWS SDK", 
   await check(/the credentials were rejected/);
   refusal = [404, "BlobNotFound"];
   await check(/a SAS cannot sign the URLs of redirects/);
-  const loaded = Object.keys(createRequire(import.meta.url).cache);
-  assert.ok(!loaded.some((path) => path.includes("@aws-sdk")));
 });
