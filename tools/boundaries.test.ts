@@ -4,13 +4,8 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
-import {
-  areaViolation,
-  type EntryPoints,
-  importsOf,
-  renderRules,
-  resolveImport,
-} from "./boundaries.ts";
+import { areaViolation, renderRules } from "./boundaries.ts";
+import { type EntryPoints, importsOf, resolveImport } from "./imports.ts";
 import { layerViolation } from "./registry-layers.ts";
 import { isCore } from "./tidy.ts";
 import { readTree, root, treeFiles } from "./tree.ts";

@@ -1,8 +1,6 @@
 // The import rules between packages and folders. boundaries.test.ts checks every import against them
 // and generates docs/reference/import-rules.md.
 
-import { dirname, join, normalize } from "node:path";
-
 export interface Area {
   /** A folder or file, relative to the root. A file belongs to the longest match. */
   readonly path: string;
@@ -538,49 +536,6 @@ export function areaOf(file: string): Area | null {
     null,
   );
 }
-
-export interface Import {
-  readonly specifier: string;
-  readonly typesOnly: boolean;
-  readonly line: number;
-}
-
-const statement = /^\s*(import|export)\s+(type\s+)?(?:[^"';]*?\sfrom\s+)?"([^"]+)"/gm;
-const dynamic = /\bimport\(\s*"([^"]+)"\s*\)/g;
-
-/** All imports and re-exports of a source text. A name list of `type` members only counts as types. */
-export function importsOf(text: string): Import[] {
-  const lineAt = (offset: number) => text.slice(0, offset).split("\n").length;
-  const found: Import[] = [];
-  for (const match of text.matchAll(statement)) {
-    const specifier = match[3] ?? "";
-    const braces = /\{([^}]*)\}/.exec(match[0])?.[1];
-    const members = braces
-      ?.split(",")
-      .map((name) => name.trim())
-      .filter((name) => name !== "");
-    const allTypes = members?.every((name) => name.startsWith("type ")) ?? false;
-    const typesOnly = match[2] !== undefined || allTypes;
-    found.push({ specifier, typesOnly, line: lineAt((match.index ?? 0) + match[0].search(/\S/)) });
-  }
-  for (const match of text.matchAll(dynamic)) {
-    found.push({ specifier: match[1] ?? "", typesOnly: false, line: lineAt(match.index ?? 0) });
-  }
-  return found;
-}
-
-/** Returns the file that a specifier refers to, or null if it is outside this repository. */
-export function resolveImport(
-  from: string,
-  specifier: string,
-  entryPoints: EntryPoints,
-): string | null {
-  if (specifier.startsWith(".")) return normalize(join(dirname(from), specifier));
-  return entryPoints.get(specifier) ?? null;
-}
-
-/** Maps each package export, such as `@sampan/kv/txn`, to its source file. */
-export type EntryPoints = ReadonlyMap<string, string>;
 
 /** Returns why `from` may not import `to`, or null if it may. */
 export function areaViolation(from: string, to: string, typesOnly: boolean): string | null {

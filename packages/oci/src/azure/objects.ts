@@ -1,6 +1,6 @@
 // Implements `Objects` with block blobs. A part of a multipart upload is a block.
 //
-// Azure has no uploads: uncommitted blocks belong to the blob's name, whoever sent them. So every block
+// Azure has no uploads: uncommitted blocks belong to the blob's name, not to a writer. So every block
 // gets a random ID, which stands for the part's ETag, and a commit names only its own blocks. If another
 // writer has written or deleted the blob, Azure has discarded those blocks and rejects the commit. Two
 // writers can therefore never mix their bytes. Azure discards abandoned blocks after 7 days.

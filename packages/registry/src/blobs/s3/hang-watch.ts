@@ -1,5 +1,5 @@
-// Fails requests at once while the service hangs. A request that waits long starts probes, and any answer ends
-// the doubt. Requests that have been sent are left alone, so a slow service still completes them.
+// Fails requests at once while the service hangs. A request that waits long starts probes, and any
+// answer ends the doubt. Requests that have been sent are left alone, so a slow service completes them.
 
 import { type Clock, errorCode, IoError } from "@sampan/env";
 import { HangDetector, type Probe } from "@sampan/kv/txn/hang-detector";

@@ -1,5 +1,5 @@
-// Opens the blob store on S3 or Azure, and checks that the bucket exists, is readable and writable, and belongs
-// to this registry. A bucket and prefix must have one owner, because two registries would sweep
+// Opens the blob store on S3 or Azure, and checks that the bucket exists, is readable and writable, and
+// belongs to this registry. A bucket and prefix must have one owner, because two registries would sweep
 // each other's blobs as orphans.
 //
 //   <prefix>sampan.json          {"format":"sampan-blobs","version":1,"owner":"…"}
