@@ -13,7 +13,7 @@ import {
 } from "@azure/storage-blob";
 import { type Env, errorCode, IoError } from "@sampan/env";
 import type { AzureCredentials, AzureTarget } from "../objects/azure-target.ts";
-import { AzureFailure } from "../objects/failure.ts";
+import { AzureFailure, readFailure } from "../objects/failure.ts";
 import {
   connectionsMax,
   defaultIdleTimeoutMs,
@@ -224,7 +224,7 @@ function headersOf(response: HttpResponse, request: WebResource): WebResource["h
 
 /** The SDK's errors quote the response and hold the signed request, so only their kind is kept. */
 function failureOfSdk(error: unknown): AzureFailure {
-  const kind = errorCode(error) ?? (error instanceof Error ? error.name : "Error");
+  const kind = errorCode(error) ?? readFailure(error).name;
   if (kind === "AbortError") {
     return new AzureFailure("other", { name: kind, status: null, message: "" });
   }
