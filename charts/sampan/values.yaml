@@ -90,6 +90,8 @@ registry:
   serviceAccount:
     # ServiceAccount to use instead of creating one.
     existingName: ""
+    # Client ID of the managed identity for Azure workload identity. It becomes an annotation of the created ServiceAccount.
+    azureClientId: ""
     # Annotations of the created ServiceAccount, such as an IAM role for S3.
     annotations: {}
   # Annotations of the pods.
@@ -179,7 +181,7 @@ store:
     clientSecret: ""
 
 blobs:
-  # Where the registry keeps layers: `filesystem` or `s3`. Fixed at the first start.
+  # Where the registry keeps layers: `filesystem`, `s3` or `azure`. Fixed at the first start.
   type: filesystem
   s3:
     # Name of the bucket, which must exist.
@@ -206,6 +208,23 @@ blobs:
     kmsKeyId: ""
     # Size of each pod's disk cache of large blobs, such as `20GiB`; off by default. It uses the node's ephemeral storage.
     diskCache: ""
+  azure:
+    # Name of the storage account.
+    account: ""
+    # Name of the container, which must exist.
+    container: ""
+    # Prefix of the objects in the container.
+    prefix: ""
+    # Blob endpoint of an account outside Azure's public cloud.
+    endpoint: ""
+    # Secret with the account key, a connection string or a SAS. Without it, the pod uses workload identity.
+    existingSecret: ""
+    # Key of the value in that Secret.
+    existingSecretKey: account-key
+    # What the value is: `key` or `sas`. A connection string works with either.
+    existingSecretType: key
+    # Size of each pod's disk cache of large blobs, as for S3.
+    diskCache: ""
 
 masterKey:
   # Secret with the master key, which encrypts the stored keys. Keep a copy outside the cluster.
@@ -214,7 +233,7 @@ masterKey:
   existingSecretKey: master-key
 
 backup:
-  # Back up the registry to S3 on a schedule.
+  # Back up the registry to S3 or Azure on a schedule.
   enabled: false
   # When to back up: hourly, daily, weekly or a cron expression in UTC.
   schedule: daily
@@ -244,6 +263,21 @@ backup:
     encryption: ""
     # ID, alias or ARN of the key for `sse-kms`, which it implies.
     kmsKeyId: ""
+  azure:
+    # Name of the storage account.
+    account: ""
+    # Name of the container, which must exist. Set it instead of `backup.s3.bucket`.
+    container: ""
+    # Prefix of the backups in the container.
+    prefix: ""
+    # Blob endpoint of an account outside Azure's public cloud.
+    endpoint: ""
+    # Secret with the account key, a connection string or a SAS. Without it, the pod uses workload identity.
+    existingSecret: ""
+    # Key of the value in that Secret.
+    existingSecretKey: account-key
+    # What the value is: `key` or `sas`. A connection string works with either.
+    existingSecretType: key
 
 kv:
   # Run the replicated key-value store.

@@ -207,6 +207,15 @@ const expectations: Readonly<Record<string, (manifests: readonly Manifest[]) => 
     assert.equal(registryOf(manifests).strategy, "Recreate");
     assert.deepEqual(fixedStorageOf(manifests), { storage: "store=embedded blobs=filesystem" });
   },
+  "azure.yaml": (manifests) => {
+    const { variables } = registryOf(manifests);
+    assert.equal(variables["SAMPAN_BLOBS"], "azure://registry@images/eu");
+    assert.equal(variables["SAMPAN_S3_CACHE_DISK"], "20GiB");
+    assert.equal(variables["SAMPAN_BACKUP_TO"], "azure://registry@vault");
+    assert.equal(variables["SAMPAN_BACKUP_AZURE_SAS_FILE"], "/etc/sampan/backup-azure/secret");
+    assert.deepEqual(fieldsNamed("azure.workload.identity/use", manifests), ["true"]);
+    assert.equal(fieldsNamed("azure.workload.identity/client-id", manifests).length, 1);
+  },
   "node-port.yaml": (manifests) => {
     const { variables } = registryOf(manifests);
     assert.equal(variables["SAMPAN_TRUSTED_PROXIES"], "none");

@@ -1,6 +1,10 @@
 // Values that the chart must refuse, as arguments of --set, each with a part of its error.
 
 const s3 = "blobs.type=s3,blobs.s3.bucket=b";
+const azure = "blobs.type=azure,blobs.azure.account=acct,blobs.azure.container=images";
+const azureKey = `${azure},blobs.azure.existingSecret=s`;
+const azureBackup =
+  "backup.azure.account=acct,backup.azure.container=images,backup.azure.existingSecret=s";
 const external = "store.type=external,store.external.url=tikv://pd:2379";
 const route = "expose.type=route,expose.host=r.test";
 
@@ -39,6 +43,11 @@ export const refusals: readonly (readonly [values: string, says: RegExp])[] = [
   [`${s3},blobs.s3.accessKey=k`, /needs both keys/],
   ["blobs.s3.encryption=sse-s3", /kmsKeyId have no effect/],
   [`${s3},blobs.s3.encryption=sse-s3,blobs.s3.kmsKeyId=k`, /set blobs.s3.encryption to sse-kms/],
+  ["blobs.type=azure", /set blobs.azure.account and/],
+  [azure, /Azure needs credentials/],
+  ["blobs.azure.container=images", /set blobs.type to azure/],
+  [azureBackup, /set backup.enabled/],
+  [`${azureKey},${azureBackup},backup.enabled=true`, /overlaps the blobs/],
   ["backup.enabled=true", /set backup.s3.bucket/],
   ["backup.s3.bucket=b", /set backup.enabled/],
   [`${s3},backup.enabled=true,backup.s3.bucket=b,backup.s3.prefix=p`, /overlaps the blobs/],

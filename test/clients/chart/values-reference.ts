@@ -27,6 +27,7 @@ const url = optional("https?://[^/\\s]+/?");
 const constraints: Readonly<Record<string, Schema>> = {
   "image.tag": { ...text, ...optional("\\w[\\w.-]*") },
   "image.digest": optional("sha256:[0-9a-f]{64}"),
+  "image.architectures": { items: oneOf("amd64", "arm64") },
   "image.pullPolicy": oneOf("Always", "IfNotPresent", "Never"),
   nameOverride: optional("[a-z][a-z0-9-]*"),
   fullnameOverride: optional("[a-z][a-z0-9-]*"),
@@ -48,13 +49,14 @@ const constraints: Readonly<Record<string, Schema>> = {
   "expose.service.externalTrafficPolicy": oneOf("Cluster", "Local"),
   "store.type": oneOf("embedded", "kv", "external"),
   "store.external.url": optional("(tikv|postgres|postgresql)://.+"),
-  "blobs.type": oneOf("filesystem", "s3"),
+  "blobs.type": oneOf("filesystem", "s3", "azure"),
   "blobs.s3.bucket": { ...text, ...optional("[^/:\\s]+") },
   "blobs.s3.prefix": text,
   "blobs.s3.endpoint": url,
-  "blobs.s3.diskCache": optional("[0-9.]+ ?[MGTP]i?B?"),
   "blobs.s3.accessKey": text,
   "blobs.s3.secretKey": text,
+  "blobs.azure.prefix": text,
+  "backup.azure.prefix": text,
   "kv.pd.replicas": { enum: [1, 3, 5] },
   "kv.store.perPod": { minimum: 1, maximum: 16 },
   "kv.regionReplicas": { minimum: 1, maximum: 15 },
@@ -62,6 +64,11 @@ const constraints: Readonly<Record<string, Schema>> = {
   "p2p.agent.maxUnavailable": { type: ["string", "integer"] },
   "expose.service.port": port,
   "expose.service.nodePort": port,
+  ".account": optional("[a-z0-9]{3,24}"),
+  ".container": optional("[a-z0-9][a-z0-9-]{1,61}[a-z0-9]"),
+  ".existingSecretType": oneOf("key", "sas"),
+  ".azureClientId": optional("[0-9a-fA-F-]{36}"),
+  ".diskCache": optional("[0-9.]+ ?[MGTP]i?B?"),
   ".encryption": optional("sse-s3|sse-kms|AES256|aws:kms"),
   ".kmsKeyId": optional("\\S+"),
   ".size": { pattern: "^[0-9.]+([MGTP]i?)$" },
@@ -128,6 +135,8 @@ function isRequired(value: Value): boolean {
     return false;
   // One from 0.4.0 lacks this group.
   if (value.path.startsWith("masterKey")) return false;
+  // One from 0.5.0 lacks these groups.
+  if (/^(blobs|backup)\.azure/.test(value.path)) return false;
   return value.members.length > 0 || (typeof value.default !== "object" && value.default !== "");
 }
 

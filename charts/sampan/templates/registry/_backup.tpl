@@ -1,18 +1,29 @@
 {{/* The `backupTo` setting. */}}
 {{- define "sampan.backup.destination" -}}
-s3://{{ include "sampan.text" .Values.backup.s3.bucket }}
+{{- if (.Values.backup.azure).container }}{{ include "sampan.azure.location" .Values.backup.azure }}
+{{- else }}s3://{{ include "sampan.text" .Values.backup.s3.bucket }}
 {{- with include "sampan.text" .Values.backup.s3.prefix | trimAll "/" }}/{{ . }}{{ end }}
+{{- end }}
 {{- end }}
 
 {{- define "sampan.backup.check" -}}
 {{- $backup := .Values.backup }}
 {{- $to := printf "%s/" (include "sampan.backup.destination" .) }}
 {{- $blobs := printf "%s/" (include "sampan.registry.blobs" .) }}
-{{- if and $backup.enabled (not $backup.s3.bucket) }}
-  {{- fail "backup.enabled is true: set backup.s3.bucket" }}
+{{- $overlaps := or (hasPrefix $to $blobs) (hasPrefix $blobs $to) }}
+{{- if ($backup.azure).container }}
+  {{- if not $backup.enabled }}
+    {{- fail "backup.azure.container has no effect: set backup.enabled to true" }}
+  {{- else if or $backup.s3.bucket $backup.s3.existingSecret }}
+    {{- fail "backup.azure and backup.s3 are both set: set only one" }}
+  {{- else if $overlaps }}
+    {{- fail (printf "the backup destination %s overlaps the blobs in %s: change backup.azure.container or backup.azure.prefix" $to $blobs) }}
+  {{- end }}
+{{- else if and $backup.enabled (not $backup.s3.bucket) }}
+  {{- fail "backup.enabled is true: set backup.s3.bucket or backup.azure.container" }}
 {{- else if and $backup.s3.bucket (not $backup.enabled) }}
   {{- fail "backup.s3.bucket has no effect: set backup.enabled to true" }}
-{{- else if and $backup.enabled (eq $backup.s3.endpoint .Values.blobs.s3.endpoint) (or (hasPrefix $to $blobs) (hasPrefix $blobs $to)) }}
+{{- else if and $backup.enabled (eq $backup.s3.endpoint .Values.blobs.s3.endpoint) $overlaps }}
   {{- fail (printf "the backup destination %s overlaps the blobs in %s: change backup.s3.bucket or backup.s3.prefix" $to $blobs) }}
 {{- end }}
 {{- end }}

@@ -9,7 +9,7 @@
   {{- if eq $store.type "embedded" }}
     {{- fail "registry.replicas is above 1, but pods cannot share the embedded store: set store.type to kv or external" }}
   {{- else if eq .Values.blobs.type "filesystem" }}
-    {{- fail "registry.replicas is above 1, but pods cannot share blobs on a volume: set blobs.type to s3" }}
+    {{- fail "registry.replicas is above 1, but pods cannot share blobs on a volume: set blobs.type to s3 or azure" }}
   {{- end }}
 {{- end }}
 {{- if and $registry.persistence.existingClaim (not (include "sampan.registry.hasVolume" .)) }}
@@ -46,6 +46,7 @@
 {{- else if and $s3.accessKey $s3.existingSecret }}
   {{- fail "blobs.s3.accessKey and blobs.s3.existingSecret are both set: set only one" }}
 {{- end }}
+{{- include "sampan.azure.check" . }}
 {{- include "sampan.backup.check" . }}
 {{- range $name, $bucket := dict "blobs.s3" $s3 "backup.s3" .Values.backup.s3 }}
   {{- if and $bucket.kmsKeyId (has (toString $bucket.encryption) (list "sse-s3" "AES256")) }}
@@ -68,7 +69,7 @@
 {{- end }}
 
 {{- /* Overriding these would bypass the checks above, or put a secret into the pod's manifest. */}}
-{{- $managed := concat (include "sampan.registry.settings" . | fromYaml | keys) (list "adminPassword" "storePassword" "s3AccessKey" "s3SecretKey" "backupPassphrase" "backupS3AccessKey" "backupS3SecretKey") }}
+{{- $managed := concat (include "sampan.registry.settings" . | fromYaml | keys) (list "adminPassword" "storePassword" "s3AccessKey" "s3SecretKey" "backupPassphrase" "backupS3AccessKey" "backupS3SecretKey" "azureKey" "azureSas" "backupAzureKey" "backupAzureSas") }}
 {{- range $name := $managed }}
   {{- if hasKey ($registry.settings | default dict) $name }}
     {{- fail (printf "registry.settings.%s is set by the chart: use the value for it in the chart's README" $name) }}

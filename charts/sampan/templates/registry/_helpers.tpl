@@ -62,8 +62,14 @@ may still be behind a load balancer with one, so only its headers know the schem
 {{- define "sampan.registry.blobs" -}}
 {{- if eq .Values.blobs.type "s3" }}s3://{{ include "sampan.text" .Values.blobs.s3.bucket }}
 {{- with include "sampan.text" .Values.blobs.s3.prefix | trimAll "/" }}/{{ . }}{{ end }}
+{{- else if eq .Values.blobs.type "azure" }}{{ include "sampan.azure.location" (.Values.blobs.azure | default dict) }}
 {{- else }}filesystem
 {{- end }}
+{{- end }}
+
+{{/* The size of the disk cache of blobs, or nothing. */}}
+{{- define "sampan.registry.diskCache" -}}
+{{- .Values.blobs.s3.diskCache | default (.Values.blobs.azure).diskCache | default "" }}
 {{- end }}
 
 {{/* Where the data is. An upgrade must not change this. */}}
@@ -93,6 +99,7 @@ master-key:
   name: {{ quote . }}
   files: {keys: {{ $.Values.masterKey.existingSecretKey | default "master-key" | quote }}}
 {{- end }}
+{{- include "sampan.azure.secrets" . }}
 {{- include "sampan.backup.secrets" . }}
 {{- with include "sampan.p2p.preheatSecret" . }}
 preheat-token:
@@ -169,11 +176,12 @@ s3Region: {{ quote .Values.blobs.s3.region }}
 s3Endpoint: {{ quote .Values.blobs.s3.endpoint }}
 s3Encryption: {{ quote .Values.blobs.s3.encryption }}
 s3KmsKeyId: {{ quote .Values.blobs.s3.kmsKeyId }}
-{{- with .Values.blobs.s3.diskCache }}
+{{- end }}
+{{- with include "sampan.registry.diskCache" . }}
 s3CacheDisk: {{ quote . }}
 s3CacheDirectory: /var/cache/sampan
 {{- end }}
-{{- end }}
+{{- include "sampan.azure.settings" . }}
 {{- if hasKey $secrets "s3" }}
 s3AccessKeyFile: /etc/sampan/s3/access-key
 s3SecretKeyFile: /etc/sampan/s3/secret-key

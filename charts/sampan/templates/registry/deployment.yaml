@@ -26,7 +26,8 @@ spec:
     matchLabels: {{- include "sampan.selectorLabels" (list . "registry") | nindent 6 }}
   template:
     metadata:
-      labels: {{- merge (include "sampan.labels" (list . "registry") | fromYaml) ($registry.podLabels | default dict) | include "sampan.stringMap" | nindent 8 }}
+      {{- $identity := include "sampan.azure.needsIdentity" . | empty | ternary dict (dict "azure.workload.identity/use" "true") }}
+      labels: {{- merge (include "sampan.labels" (list . "registry") | fromYaml) ($registry.podLabels | default dict) $identity | include "sampan.stringMap" | nindent 8 }}
       {{- /* The checksum restarts the pods when the keys change. */}}
       {{- $checksum := $s3.accessKey | empty | ternary dict (dict "checksum/s3" (list $s3.accessKey $s3.secretKey | include "sampan.text" | sha256sum)) }}
       annotations: {{- merge $checksum ($registry.podAnnotations | default dict) (dict "kubectl.kubernetes.io/default-container" "registry") | include "sampan.stringMap" | nindent 8 }}
@@ -92,7 +93,7 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/sampan}
             - {name: tmp, mountPath: /tmp}
-            {{- if $s3.diskCache }}
+            {{- if include "sampan.registry.diskCache" . }}
             - {name: blob-cache, mountPath: /var/cache/sampan}
             {{- end }}
             {{- range $volume, $_ := $secrets }}
@@ -110,7 +111,7 @@ spec:
           {{- end }}
         - name: tmp
           emptyDir: {}
-        {{- if $s3.diskCache }}
+        {{- if include "sampan.registry.diskCache" . }}
         - name: blob-cache
           emptyDir: {}
         {{- end }}
