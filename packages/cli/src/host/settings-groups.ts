@@ -45,7 +45,8 @@ const groups: readonly (readonly [heading: string, names: readonly (Name | RegEx
   ["Cache of blobs from S3 or Azure:", [/^s3Cache/]],
   ["Blobs in S3:", [/^s3/]],
   ["Blobs in Azure:", [/^azure/]],
-  ["Backups:", [/^backup/]],
+  ["Backups:", [/^backup(?!Azure)/]],
+  ["Backups in Azure:", [/^backupAzure/]],
   [
     "P2P:",
     [

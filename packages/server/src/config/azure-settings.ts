@@ -124,3 +124,21 @@ export const backupAzureSettings = {
     description: "File that contains the SAS for the backups.",
   }),
 } as const;
+
+export const azureSecretVariables = [
+  ["AZURE_STORAGE_CONNECTION_STRING", "connection-string"],
+  ["AZURE_STORAGE_KEY", "key"],
+  ["AZURE_STORAGE_SAS_TOKEN", "sas"],
+] as const;
+
+export const azureVariableNames = [
+  ...azureSecretVariables.map(([name]) => name),
+  "AZURE_STORAGE_ACCOUNT",
+  "AZURE_CLIENT_ID",
+  "AZURE_TENANT_ID",
+  "AZURE_FEDERATED_TOKEN_FILE",
+  "AZURE_AUTHORITY_HOST",
+] as const;
+
+/** They may be meant for another program, so they are parsed only when a location needs them. */
+export type AzureVariables = Readonly<Partial<Record<(typeof azureVariableNames)[number], string>>>;

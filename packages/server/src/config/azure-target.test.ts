@@ -150,7 +150,7 @@ test("a key follows its file, but not to another account", async (context) => {
   context.after(() => rm(folder, { recursive: true }));
   const path = join(folder, "key");
   await writeFile(path, `${connection}\n`);
-  const real = createNodeEnv({ service: "test", log: { level: "error" } });
+  const real = createNodeEnv({ service: "test", log: { level: "error", format: "json" } });
   let aheadMs = 0;
   const clock = { ...real.clock, monotonic: () => real.clock.monotonic() + aheadMs };
   const config = configOf({ SAMPAN_AZURE_KEY_FILE: path });

@@ -5,28 +5,15 @@ import { err, ok, type Result } from "@sampan/env";
 import { isLoopback } from "@sampan/env/parse";
 import type { AzureTarget } from "@sampan/oci/objects";
 import { type AzureSecret, type AzureSecretForm, parseAzureSecret } from "./azure-secret.ts";
-import { accountInEndpoint, azureAccount } from "./azure-settings.ts";
+import {
+  type AzureVariables,
+  accountInEndpoint,
+  azureAccount,
+  azureSecretVariables,
+} from "./azure-settings.ts";
 import { type BucketLocation, formatBucketLocation } from "./blob-location.ts";
 import type { Config } from "./settings.ts";
 import { environmentNameOf, flagOf } from "./table.ts";
-
-export const azureSecretVariables = [
-  ["AZURE_STORAGE_CONNECTION_STRING", "connection-string"],
-  ["AZURE_STORAGE_KEY", "key"],
-  ["AZURE_STORAGE_SAS_TOKEN", "sas"],
-] as const;
-
-export const azureVariableNames = [
-  ...azureSecretVariables.map(([name]) => name),
-  "AZURE_STORAGE_ACCOUNT",
-  "AZURE_CLIENT_ID",
-  "AZURE_TENANT_ID",
-  "AZURE_FEDERATED_TOKEN_FILE",
-  "AZURE_AUTHORITY_HOST",
-] as const;
-
-/** They may be meant for another program, so they are parsed only when a location needs them. */
-export type AzureVariables = Readonly<Partial<Record<(typeof azureVariableNames)[number], string>>>;
 
 /** The start of the names of the settings for blobs, and of those for backups. */
 export type AzureGroup = "azure" | "backupAzure";

@@ -42,9 +42,11 @@ export const blobLocation: Kind<BucketLocation | null> = {
 
 /** Includes the forms of other tools, which get an error with ours. */
 export function looksLikeAzure(text: string): boolean {
-  return /^\s*(azure:|(az|azblob|abfss?|wasbs?):\/|(https?:\/\/)?[\w.-]+\.(blob|dfs)\.(core|storage)\.)|AccountKey=|SharedAccessSignature=/i.test(
-    text,
-  );
+  return [
+    /^\s*(azure:|(az|azblob|abfss?|wasbs?):\/)/i,
+    /^\s*(https?:\/\/)?[\w.-]+\.(blob|dfs)\.(core|storage)\./i,
+    /AccountKey=|SharedAccessSignature=/i,
+  ].some((form) => form.test(text));
 }
 
 function parseAzure(text: string): Result<BucketLocation, string> {

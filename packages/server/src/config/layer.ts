@@ -1,7 +1,7 @@
 // A layer is one source of settings, as unparsed text with its origin. This file reads the
 // environment and the flags; file.ts reads the configuration file.
 
-import { type AzureVariables, azureVariableNames } from "./azure-target.ts";
+import { type AzureVariables, azureVariableNames } from "./azure-settings.ts";
 import { firstVariables } from "./first-variables.ts";
 import { settings } from "./settings.ts";
 import { suggest } from "./suggestion.ts";

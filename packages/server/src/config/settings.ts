@@ -3,8 +3,7 @@
 
 import { parseSecret } from "@sampan/env/parse";
 import { feedLocation, optInEcosystems } from "./advisory-feed.ts";
-import { azureSettings, backupAzureSettings } from "./azure-settings.ts";
-import type { AzureVariables } from "./azure-target.ts";
+import { type AzureVariables, azureSettings, backupAzureSettings } from "./azure-settings.ts";
 import {
   backupPassphraseSettings,
   backupS3Settings,

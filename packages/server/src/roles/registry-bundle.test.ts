@@ -18,12 +18,15 @@ test("a bundle has the latest warnings, without the value of any secret setting"
   const defaults = resolveConfig([]);
   const store = parsePostgresLocation("postgres://bob:planted%2Furl@127.0.0.1/db");
   ok(defaults.ok && store.ok);
-  const config = { ...defaults.value.config, ...secrets, s3SecretKeyFile, store: store.value };
+  const azureVariables = { AZURE_STORAGE_SAS_TOKEN: "?sv=1&sig=planted%2Bsas" };
+  const given = { ...secrets, s3SecretKeyFile, store: store.value, azureVariables };
+  const config = { ...defaults.value.config, ...given };
 
   const stream = { write: () => true };
   const env = createNodeEnv({ service: "test", log: { level: "info", format: "json", stream } });
   for (let count = 0; count < 300; count++) env.log.warn(`warning ${count}`);
-  const cause = new Error([...Object.values(secrets), "planted-file", "planted/url"].join(" "));
+  const quoted = ["planted-file", "planted/url", "planted%2Bsas", "planted+sas"];
+  const cause = new Error([...Object.values(secrets), ...quoted].join(" "));
   env.log
     .with({ target: "https://example.com/planted" })
     .error("last", { error: new Error("failed", { cause }) });

@@ -5,7 +5,7 @@ import { redact } from "@sampan/env/health";
 import type { NodeEnv } from "@sampan/env/node";
 import { createStateGauges } from "../admin/state-gauges.ts";
 import { azureSecretParts } from "../config/azure-secret.ts";
-import { azureSecretVariables } from "../config/azure-target.ts";
+import { azureSecretVariables } from "../config/azure-settings.ts";
 import type { Config } from "../config/config.ts";
 import { readSecretSetting, secretNames } from "../config/secret-file.ts";
 import type { Workers } from "../workers/workers.ts";
