@@ -25,13 +25,13 @@ export function buildArchive(
   const toolchain = installToolchain();
   const staged = join(work, `sampan-${version}-linux-${arch}`);
   const components = stageNative(staged, compileAddon(root, toolchain), toolchain);
-  stageProgram(root, release.npmPackage, staged);
-  const workspaces = join(staged, "lib", "sampan", "dist", "node_modules", "@sampan");
-  for (const [workspace, name] of Object.entries({ env: "sendfile", p2p: "transfer" })) {
-    const addon = compileOptionalAddon(join(root, "packages", workspace), name, toolchain);
-    stageOptionalAddon(join(workspaces, workspace), addon, toolchain);
-  }
-  rmSync(join(workspaces, "env", "optional-addon.mjs"));
+  stageProgram(root, release.npmPackage, staged, (workspace, target) =>
+    stageOptionalAddon(
+      compileOptionalAddon(workspace, basename(target), toolchain),
+      target,
+      toolchain,
+    ),
+  );
   stageLicenses({ root, staged, components }, toolchain);
   run("chmod", ["-R", "u=rwX,go=rX", staged]);
   verifyPortable(staged, toolchain);
@@ -40,11 +40,26 @@ export function buildArchive(
   return { staged, archive, components };
 }
 
-function stageProgram(root: string, npmPackage: string, staged: string): void {
+/** Stages all but Node and RocksDB. `compile` writes the optional addon of a workspace to `target`. */
+export function stageProgram(
+  root: string,
+  npmPackage: string,
+  staged: string,
+  compile: (workspace: string, target: string) => void,
+): void {
   const files = join(root, "tools", "release", "archive-files");
   const program = join(staged, "lib", "sampan");
   installLocked(root, npmPackage, program);
-  const rocksdb = join(program, "dist", "node_modules", "@sampan", "rocksdb");
+  const workspaces = join(program, "dist", "node_modules", "@sampan");
+  for (const [name, addon] of Object.entries({ env: "sendfile", p2p: "transfer" })) {
+    const workspace = join(workspaces, name);
+    for (const source of ["native", "build.mjs"])
+      rmSync(join(workspace, source), { recursive: true });
+    mkdirSync(join(workspace, "build"), { recursive: true });
+    compile(join(root, "packages", name), join(workspace, "build", `sampan_${addon}.node`));
+  }
+  rmSync(join(workspaces, "env", "optional-addon.mjs"));
+  const rocksdb = join(workspaces, "rocksdb");
   for (const name of ["native", "build.mjs", "toolchain.mjs"])
     rmSync(join(rocksdb, name), { recursive: true });
   cpSync(join(files, "load.mjs"), join(rocksdb, "load.mjs"));

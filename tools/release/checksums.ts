@@ -12,7 +12,7 @@ export function sha256Of(path: string): string {
 /** Covers the files of this version in the output folder, including those of other architectures. */
 export function writeChecksums({ output, version }: Pick<Release, "output" | "version">): void {
   const released =
-    /^sampan(?:-chart)?[-_](.+?)(?:-linux-\w+\.(?:tar\.gz|oci\.tar)|_\w+\.deb|\.tgz)(?:\.cdx\.json)?$/;
+    /^sampan(?:-chart)?[-_](.+?)(?:-linux(?:-\w+)?\.(?:tar\.gz|oci\.tar)|_\w+\.deb|\.tgz)(?:\.cdx\.json)?$/;
   const names = readdirSync(output).filter((name) => released.exec(name)?.[1] === version);
   if (names.length === 0) throw new Error(`${output} has no files of ${version}; build them first`);
   const lines = names.sort().map((name) => `${sha256Of(join(output, name))}  ${name}\n`);

@@ -1,6 +1,6 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
-import { linkageProblems, parseLinkage, replaceInStrings } from "./elf.ts";
+import { isForAnotherProcessor, linkageProblems, parseLinkage, replaceInStrings } from "./elf.ts";
 
 test("a newer glibc, a library that is not shipped and a fixed search path are reported", () => {
   const linkage = parseLinkage(`
@@ -27,4 +27,11 @@ test("replacing a path in a binary moves no other string", () => {
   const binary = Buffer.from("/build/ssl\0next\0-I/build -L/build/lib\0");
   replaceInStrings(binary, "/build", "/etc");
   equal(binary.toString(), "/etc/ssl\0\0\0next\0-I/etc -L/etc/lib\0\0\0\0\0");
+});
+
+test("only an ELF file can be for another processor", () => {
+  const header = (machine: string) => Buffer.from(`7f454c46${"00".repeat(14)}${machine}`, "hex");
+  equal(isForAnotherProcessor(header("3e00"), "arm64"), true);
+  equal(isForAnotherProcessor(header("b700"), "arm64"), false);
+  equal(isForAnotherProcessor(Buffer.from("#!/bin/sh\nexec node sampan.cjs"), "arm64"), false);
 });

@@ -9,6 +9,15 @@ export interface Linkage {
 
 const glibcLibrary = /^(lib(c|dl|m|pthread|resolv|rt|util)|ld-linux[\w-]*)\.so\.\d+$/;
 
+/** The values of `e_machine`, by Node's names. */
+const machines = { x64: 62, arm64: 183 };
+
+/** Returns false for a file that is not in the ELF format. */
+export function isForAnotherProcessor(content: Buffer, arch: keyof typeof machines): boolean {
+  const isElf = content.length >= 20 && content.toString("latin1", 0, 4) === "\x7fELF";
+  return isElf && content.readUInt16LE(18) !== machines[arch];
+}
+
 /** Parses the output of `readelf --dynamic --version-info`. */
 export function parseLinkage(text: string): Linkage {
   const all = (pattern: RegExp) => [...text.matchAll(pattern)].map(([, found = ""]) => found);

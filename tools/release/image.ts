@@ -5,6 +5,7 @@ import { createHash } from "node:crypto";
 import { chmodSync, mkdirSync, renameSync, statSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join, resolve } from "node:path";
+import { imageName } from "./layout.ts";
 import type { Release } from "./release.ts";
 import { run } from "./run.ts";
 import { inTemporaryFolder, isRoot, requirePrograms } from "./system.ts";
@@ -14,14 +15,15 @@ const suite = "bookworm";
 /** An older base is built again, to get Debian's security updates. */
 const baseAgeMsMax = 24 * 3_600_000;
 
-export function imagePath({ output, version, arch }: Release): string {
+export function imagePath(release: Release, arch = release.arch): string {
+  const { output, version } = release;
   return join(output, `sampan-${version}-linux-${arch}.oci.tar`);
 }
 
 export function buildImage(release: Release): void {
   requirePrograms("buildah", "mmdebstrap");
   const { root, archive, version } = release;
-  const name = `localhost/sampan:${version}`;
+  const name = imageName(release);
   const base = buildBase(release.arch);
   inTemporaryFolder((folder) => {
     // vfs works on any filesystem, and leaves no mounts behind.

@@ -1,7 +1,7 @@
 // Copies Node, the addon and the libraries that they load from the toolchain into the archive's folder.
 
-import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { basename, dirname, join, relative } from "node:path";
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname, join, relative } from "node:path";
 import { type Linkage, linkageProblems, parseLinkage, replaceInStrings } from "./elf.ts";
 import { filesBelow } from "./files.ts";
 import type { NativeComponent } from "./release.ts";
@@ -52,11 +52,8 @@ export function stageNative(
     });
 }
 
-/** Replaces the addon's sources in its staged workspace. The addon links only glibc. */
-export function stageOptionalAddon(workspace: string, addon: string, { prefix }: Toolchain): void {
-  for (const name of ["native", "build.mjs"]) rmSync(join(workspace, name), { recursive: true });
-  const target = join(workspace, "build", basename(addon));
-  mkdirSync(dirname(target), { recursive: true });
+/** The addon links only glibc. */
+export function stageOptionalAddon(addon: string, target: string, { prefix }: Toolchain): void {
   run(join(prefix, "bin", "strip"), ["--strip-unneeded", "-o", target, addon]);
   // This overwrites the toolchain's path, which --remove-rpath would leave among the strings.
   run(join(prefix, "bin", "patchelf"), ["--force-rpath", "--set-rpath", "$ORIGIN", target]);

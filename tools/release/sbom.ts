@@ -15,6 +15,8 @@ import { chartPath } from "./chart.ts";
 import { sha256Of } from "./checksums.ts";
 import { debPath } from "./deb.ts";
 import { imagePath } from "./image.ts";
+import { indexedImages, indexPath } from "./image-index.ts";
+import { type Descriptor, readBlob, topOf } from "./layout.ts";
 import { dependencyGraph, type Library, library, lockedLibraries } from "./libraries.ts";
 import type { NativeComponent, Release } from "./release.ts";
 import { sourceDate } from "./tar.ts";
@@ -51,6 +53,11 @@ export async function writeSboms(release: Release): Promise<void> {
       added: bundled,
     },
     { path: imagePath(release), read: layersOf, added: bundled },
+    // The scanner finds Debian's Node and RocksDB among the packages of the cross-built image.
+    ...(release.arch === "x64"
+      ? [{ path: imagePath(release, "arm64"), read: layersOf, added: portal }]
+      : []),
+    { path: indexPath(release), read: () => [], added: [] },
     { path: chartPath(release), read: tarOf, added: [] },
   ];
   for (const { path, read, added } of files) {
@@ -88,10 +95,11 @@ function describe(release: Release, path: string, inventory: Inventory, added: r
   const missing = [...new Map(added.map((each) => [each.purl, each])).values()].filter(
     ({ purl }) => !found.some((each) => each.purl === purl),
   );
-  const components = [...found, ...missing.map(componentOf)];
+  const images = path === indexPath(release) ? indexedImages(release).map(imageComponent) : [];
+  const components = [...found, ...missing.map(componentOf), ...images];
   const component = {
     "bom-ref": name,
-    type: path === imagePath(release) ? "container" : "application",
+    type: name.endsWith(".oci.tar") ? "container" : "application",
     name,
     version,
     hashes: [{ alg: "SHA-256", content: hash }],
@@ -110,6 +118,15 @@ function componentOf({ name, version, license, purl }: NativeComponent) {
   const cpe = product && `cpe:2.3:a:${product}:${version}:*:*:*:*:*:*:*`;
   const licenses = license === "" ? undefined : [{ expression: license }];
   return { "bom-ref": purl, type: "library", name, version, purl, cpe, licenses };
+}
+
+/** The images of an index have different contents, so its SBOM links to theirs. */
+function imageComponent(path: string) {
+  const { digest } = topOf(path);
+  const name = basename(path);
+  const externalReferences = [{ type: "bom", url: `${name}.cdx.json` }];
+  const purl = `pkg:oci/sampan@${encodeURIComponent(digest)}`;
+  return { "bom-ref": name, type: "container", name, version: digest, purl, externalReferences };
 }
 
 /** Reads the headings of the licence file that the bundler writes. */
@@ -140,10 +157,8 @@ function partsOfNode(staged: string): NativeComponent[] {
 }
 
 function layersOf(image: string): Buffer[] {
-  const member = (name: string) => outputOf("tar", "-xOf", image, name);
-  const blob = ({ digest }: { digest: string }) => member(`blobs/${digest.replace(":", "/")}`);
-  const [manifest] = JSON.parse(member("index.json").toString()).manifests;
-  return JSON.parse(blob(manifest).toString()).layers.map(blob);
+  const layers: Descriptor[] = JSON.parse(String(readBlob(image, topOf(image)))).layers;
+  return layers.map((layer) => readBlob(image, layer));
 }
 
 function outputOf(command: string, ...args: string[]): Buffer {

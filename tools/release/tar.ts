@@ -11,11 +11,15 @@ export function packTar(
   folder: string,
   names: readonly string[],
 ): void {
-  const owner = ["--owner=0", "--group=0", "--numeric-owner", "--mode=u=rwX,go=rX"];
-  const fixed = ["--format=gnu", "--sort=name", `--mtime=@${sourceDate(root)}`, ...owner];
+  const fixed = fixedTarFlags(root);
   const partial = `${target}.partial`;
   run("tar", [...fixed, target.endsWith("gz") ? "-czf" : "-cf", partial, "-C", folder, ...names]);
   renameSync(partial, target);
+}
+
+export function fixedTarFlags(root: string): string[] {
+  const owner = ["--owner=0", "--group=0", "--numeric-owner", "--mode=u=rwX,go=rX"];
+  return ["--format=gnu", "--sort=name", `--mtime=@${sourceDate(root)}`, ...owner];
 }
 
 /** Returns SOURCE_DATE_EPOCH, or the time of the last commit, or without git the present time. */

@@ -13,7 +13,7 @@ const locks = [];
  *
  * @template T
  * @param {string} path A file or directory.
- * @param {string} holder Names whoever else may hold the lock.
+ * @param {string} holder Names the other process that may hold the lock.
  * @param {() => Promise<T>} work
  * @returns {Promise<T>}
  */
@@ -21,6 +21,7 @@ export async function withLock(path, holder, work) {
   const lock = openSync(path, "r");
   locks.push(lock);
   try {
+    /** @type {import("node:child_process").StdioOptions} */
     const stdio = ["ignore", "ignore", "ignore", lock];
     if (spawnSync("flock", ["-n", "3"], { stdio }).status === 1) {
       say(`waiting for ${holder} to end`);
@@ -37,19 +38,19 @@ export async function withLock(path, holder, work) {
 /**
  * @param {string} command
  * @param {string[]} args
- * @param {{ env?: NodeJS.ProcessEnv, showWarnings?: boolean }} [options]
+ * @param {{ env?: NodeJS.ProcessEnv | undefined, showWarnings?: boolean }} [options]
  * @returns {Promise<{ failure: string | null, stdout: string, output: string }>} `output` has both streams.
  */
 export async function capture(command, args, { env = process.env, showWarnings = false } = {}) {
   const child = spawn(command, args, { env, stdio: ["ignore", "pipe", "pipe", ...locks] });
   let stdout = "";
   let output = "";
-  child.stdout.on("data", (chunk) => {
+  child.stdout?.on("data", (chunk) => {
     stdout += chunk;
     output += chunk;
   });
-  if (showWarnings) child.stderr.pipe(process.stderr);
-  else child.stderr.on("data", (chunk) => (output += chunk));
+  if (showWarnings) child.stderr?.pipe(process.stderr);
+  else child.stderr?.on("data", (chunk) => (output += chunk));
   const failure = await new Promise((resolve) => {
     child.on("error", (error) => resolve(error.message));
     child.on("close", (code, signal) =>

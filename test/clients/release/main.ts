@@ -20,6 +20,7 @@ import {
 } from "./archive.ts";
 import { checkInRoot } from "./archive-root.ts";
 import { checkDebServices, checkDebTakesOver } from "./deb.ts";
+import { checkIndex } from "./image-index.ts";
 import type { ReleaseUnderTest } from "./release.ts";
 import { createOldGlibcRoot, createRoot } from "./root.ts";
 import { checkSboms } from "./sbom.ts";
@@ -72,6 +73,7 @@ const checks: readonly Check[] = [
     needsRoot: true,
     run: checkDebServices,
   },
+  { name: "index: is pushed to a registry, which serves each platform's image", run: checkIndex },
   {
     name: "sbom: the checksums match, and each SBOM lists what Syft finds",
     needsRoot: true,

@@ -11,7 +11,7 @@ import type { ReleaseUnderTest } from "./release.ts";
 export async function checkSboms({ files, folder, unpacked }: ReleaseUnderTest): Promise<void> {
   await run("sha256sum", ["--check", "--strict", "SHA256SUMS"], { directory: files });
   const sums = [...(await readFile(join(files, "SHA256SUMS"), "utf8")).matchAll(/^(\w+) +(.+)$/gm)];
-  equal(sums.length, 10, "five files, each with its SBOM");
+  equal(sums.length, 14, "seven files, each with its SBOM");
 
   if (!isPrepared(syftNeed)) await prepare(syftNeed);
   const syft = async (...args: string[]) => {
@@ -49,8 +49,10 @@ export async function checkSboms({ files, folder, unpacked }: ReleaseUnderTest):
       const indirect = inArchive.filter((purl) => purl.startsWith("pkg:npm/pg-protocol@"));
       return [...(await scan(`file:${path}`)), ...(/chart-[^/]+$/.test(path) ? [] : indirect)];
     }
+    // The index's SBOM links to those of its images.
+    if (path.endsWith("-linux.oci.tar")) return [];
     return [
-      ...native,
+      ...(path.endsWith("-arm64.oci.tar") ? [] : native),
       ...(path.endsWith(".oci.tar") ? await scan(`oci-archive:${path}`) : inArchive),
     ];
   };
