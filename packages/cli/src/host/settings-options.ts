@@ -197,9 +197,9 @@ function withFlagNames(text: string, own: string, table: SettingsTable): string 
   });
 }
 
-/** Leaves abbreviations such as HTTPS and S3, and the name Azure, as they are. */
+/** Leaves abbreviations such as HTTPS and S3 as they are. */
 function uncapitalize(clause: string): string {
-  return clause.replace(/^(?!Azure)[A-Z](?![a-z]*[A-Z\d])/, (letter) => letter.toLowerCase());
+  return clause.replace(/^[A-Z](?![a-z]*[A-Z\d])/, (letter) => letter.toLowerCase());
 }
 
 function defaultOf(setting: SettingsTable[string]): string | null {

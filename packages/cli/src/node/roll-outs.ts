@@ -66,9 +66,10 @@ export const rollOutsVerb: Verb = verb<Options>({
     },
   ],
   notes:
-    "If no registry is named and none responds at the default URL, the command reads the\n" +
-    `supernode at ${defaultAdminAddress}. A supernode's admin port shows no tags, and counts only\n` +
-    "the nodes that report to that supernode. ORIGIN is what the origin sent to supernodes and nodes.",
+    "If no registry is named and none responds at the default URL, the command reads\n" +
+    `the supernode at ${defaultAdminAddress}. A supernode's admin port shows no tags, and\n` +
+    "counts only the nodes that report to that supernode. ORIGIN is what the origin\n" +
+    "sent to supernodes and nodes.",
   examples: [
     "sampan swarm roll-outs",
     "sampan swarm roll-outs team/app:v2",

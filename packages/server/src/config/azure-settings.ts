@@ -58,7 +58,7 @@ export const azureSettings = {
   azureAccount: optional(azureAccount, {
     absent:
       "the account in `blobs`, the endpoint or the connection string, or `AZURE_STORAGE_ACCOUNT`",
-    description: "Azure storage account that holds the blobs.",
+    description: "Name of the Azure storage account that holds the blobs.",
   }),
   azureEndpoint: optional(azureEndpoint, {
     absent: "that of the connection string, else `https://ACCOUNT.blob.core.windows.net`",
@@ -99,7 +99,7 @@ export const backupAzureSettings = {
   backupAzureAccount: optional(azureAccount, {
     absent:
       "the account in the location, the endpoint or the connection string, or `AZURE_STORAGE_ACCOUNT`",
-    description: "Azure storage account that holds the backups.",
+    description: "Name of the Azure storage account that holds the backups.",
   }),
   backupAzureEndpoint: optional(azureEndpoint, {
     absent: azureSettings.azureEndpoint.absent ?? "",
