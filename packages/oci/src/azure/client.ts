@@ -144,7 +144,9 @@ export class AzureClient {
       request.abortSignal instanceof AbortSignal ? request.abortSignal : dropped.signal;
     const response = await this.#exchange({ ...this.#httpRequest(request, url, headers), signal });
     const { status } = response;
-    if (status >= 300 || !isFromAzure(response)) {
+    // Azurite sends a delegation key without Azure's headers. Its reader checks the body.
+    const isKey = url.searchParams.get("comp") === "userdelegationkey";
+    if (status >= 300 || !(isKey || isFromAzure(response))) {
       response.discard();
       if (status === 401 && token !== null) this.#tokens.reject(token);
       throw failureOfResponse(response, this.now());
