@@ -316,6 +316,8 @@ const suites = [
   },
   // The blob store and the recycle bin on SeaweedFS. Skipped if neither `weed` nor micromamba is installed.
   { name: "s3", command: "npm run --silent s3" },
+  // Blobs and backups on Azurite, which is installed from npm once, outside the clone.
+  { name: "azure", command: "npm run --silent azure --", ci: "--short", soak: "" },
 
   // These stop at the first round that detects the loss, so the number of rounds is only a limit.
   ...["blob", "directory", "log"].map((fsync) => ({

@@ -137,7 +137,6 @@ test("workload identity", { skip }, async (context) => {
     tokens.assertion = "another";
     const registry = new Installation(t, await settings());
     await rejects(registry.restart(), /exited with [1-9]/);
-    t.diagnostic(registry.log().trim());
     match(registry.log(), /AADSTS70021/);
     ok(!registry.log().includes(refused));
   });
