@@ -59,7 +59,7 @@ test("traces reach a gRPC collector at an IP address", async (t) => {
   const clock = { ...env.clock, monotonic: () => 0, timer: () => ({ cancel() {} }) };
   const options = { service: "test", version: "1", protocol: "grpc" } as const;
   const tracer = await createTracer({ ...env, clock }, options);
-  tracer.startServer("GET", undefined, {}).end();
+  tracer.startServer("GET", null, {}).end();
   await tracer.close();
   deepEqual(names, [false]);
 });
