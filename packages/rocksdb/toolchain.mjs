@@ -51,10 +51,10 @@ export function findToolchain(env = process.env) {
 export function requireToolchain() {
   const { compiler, headers, missing, problem } = findToolchain();
   if (problem === null) return { compiler, headers };
-  const remedies = missing.length > 0 ? [installAdvice()] : [];
+  const lines = [missing.length > 0 ? `${problem}. ${installAdvice()}` : problem];
   if (existsSync(new URL("../../tools/bootstrap.mjs", import.meta.url)))
-    remedies.unshift("In the clone, `npm run build` downloads what is needed, also without root.");
-  throw new Error(`${problem}. ${remedies.join("\nOr: ")}`.trimEnd());
+    lines.push("Or run `npm run build` in the clone, which downloads what is needed without root.");
+  throw new Error(lines.join("\n"));
 }
 
 /**

@@ -15,7 +15,7 @@ import {
   rmSync,
   writeFileSync,
 } from "node:fs";
-import { delimiter, join } from "node:path";
+import { delimiter, dirname, join } from "node:path";
 import { findToolchain, installAdvice, userCache } from "../../packages/rocksdb/toolchain.mjs";
 import { installWithApt } from "./apt.mjs";
 import { installWithConda } from "./conda.mjs";
@@ -121,7 +121,8 @@ async function install(source, program, prefix) {
   const load =
     "try { require(process.argv[1]) } catch (e) { console.error(e.message); process.exit(1) }";
   await run(process.execPath, ["-e", load, `${probe}.node`]);
-  rmSync(downloads, { recursive: true });
+  for (const { name } of sources)
+    rmSync(join(dirname(prefix), `${name}-downloads`), { recursive: true, force: true });
   writeFileSync(join(prefix, "complete"), "");
   return prefix;
 }
