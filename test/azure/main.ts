@@ -22,7 +22,7 @@ const parts: Readonly<Record<string, string>> = {
   paging: "lists more blobs than one response holds",
   large: "pushes and pulls 2 GiB in 256 MiB of memory",
 };
-const shortParts = ["blobs", "destination", "crash", "rebuild"];
+const shortParts = ["blobs", "destination", "crash"];
 
 const usage = `usage: npm run azure -- [--short] [PART…]
 

@@ -95,7 +95,13 @@ export class Installation extends Registry {
   /** Runs a command with the registry's settings, as its administrator. */
   tryCommand(args: readonly string[], more: Settings = {}): Promise<CommandResult> {
     const login = this.origin !== "" && { SAMPAN_URL: this.origin, SAMPAN_PASSWORD: password };
-    const environment = { ...this.#settings, SAMPAN_DATA: this.data, SAMPAN_ADMIN_PASSWORD: password, ...login, ...more };
+    const environment = {
+      ...this.#settings,
+      SAMPAN_DATA: this.data,
+      SAMPAN_ADMIN_PASSWORD: password,
+      ...login,
+      ...more,
+    };
     return tryRun(process.execPath, [launcher(), ...args], { environment });
   }
 

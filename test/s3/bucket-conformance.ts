@@ -13,7 +13,11 @@ export async function openBucket(env: Env, options: OpenBucketOptions): Promise<
 }
 
 /** Each call of `newPlace` returns the options of an empty blob store. */
-export function bucketConformance(env: Env, name: string, newPlace: () => Promise<OpenBucketOptions>): void {
+export function bucketConformance(
+  env: Env,
+  name: string,
+  newPlace: () => Promise<OpenBucketOptions>,
+): void {
   blobStoreConformance(name, async () => {
     const options = await newPlace();
     const first = await openBucket(env, options);

@@ -17,7 +17,13 @@ for (const [name, mode] of [
   ["without checksums or conditional writes", "off"],
 ] as const) {
   bucketConformance(env, name, async () => {
-    return { ...asOwner, place, prefix: `${randomUUID()}/`, checksums: mode, conditionalWrites: mode };
+    return {
+      ...asOwner,
+      place,
+      prefix: `${randomUUID()}/`,
+      checksums: mode,
+      conditionalWrites: mode,
+    };
   });
 }
 

@@ -24,7 +24,11 @@ for (const limit of [700, blobCount + 1]) {
     const { blobs, close } = await openBucket(env, { ...asOwner, azure: place.target });
     t.after(close);
     const listed: BlobLocation[] = [];
-    for (let page = await blobs.list(null, limit); ; page = await blobs.list(page.at(-1) ?? null, limit)) {
+    for (
+      let page = await blobs.list(null, limit);
+      ;
+      page = await blobs.list(page.at(-1) ?? null, limit)
+    ) {
       listed.push(...page);
       if (page.length < limit) break;
     }
@@ -36,7 +40,10 @@ test("a new process continues a listing from any blob", async (t) => {
   for (const at of [0, 999, 1_999, blobCount - 1]) {
     const { blobs, close } = await openBucket(env, { ...asOwner, azure: place.target });
     t.after(close);
-    deepEqual(await blobs.list(locations[at] as BlobLocation, 50), locations.slice(at + 1, at + 51));
+    deepEqual(
+      await blobs.list(locations[at] as BlobLocation, 50),
+      locations.slice(at + 1, at + 51),
+    );
   }
 });
 
