@@ -28,12 +28,21 @@ if ((await tryRun("unshare", ["--mount", "true"])).code !== 0) {
 await install([{ command: "skopeo", packages: ["skopeo"] }]);
 const folder = await realpath(await mkdtemp(join(tmpdir(), "sampan-rootless-")));
 try {
-  const asUser = await createMachine();
+  const machine = await createRoot(folder);
+  const asUser = await setUp(machine);
   const results = [
     await timed("npm start serves skopeo", () => checkStart(asUser)),
     await timed("npm test passes", async () => {
       const test = ["npm", "test", "--", ...process.argv.slice(2)];
       await run("unshare", [...asUser, ...test], { timeoutMs: testTimeoutMs });
+    }),
+    await timed("once the system has the packages, the cache can go", async () => {
+      const script =
+        "apt-get update; apt-get install -y --no-install-recommends g++ librocksdb-dev";
+      await run("unshare", [...inRoot(machine), "sh", "-ec", script]);
+      await run("unshare", [...asUser, "npm", "run", "build"]);
+      await rm(join(machine, home, ".cache", "sampan"), { recursive: true });
+      await run("unshare", [...asUser, "node", "packages/rocksdb/build/sampan_rocksdb.node"]);
     }),
   ];
   const failed = results.filter((passed) => !passed).length;
@@ -44,8 +53,7 @@ try {
 }
 
 /** Returns the arguments of `unshare` that run a command as the user, in the user's clone. */
-async function createMachine(): Promise<string[]> {
-  const machine = await createRoot(folder);
+async function setUp(machine: string): Promise<string[]> {
   const copy = (from: string, to = from) =>
     cp(from, join(machine, to), { recursive: true, dereference: true });
   const asRoot = (script: string) => run("unshare", [...inRoot(machine), "sh", "-ec", script]);
