@@ -2,6 +2,7 @@
 
 import { errorCode, errorMessage, IoError } from "@sampan/env";
 import { Semaphore } from "@sampan/env/async";
+import { isAccessDenied } from "@sampan/oci/objects";
 import { afterBatches, checkBlob, forEachBlob, isContentOf } from "./blobs.ts";
 import {
   batchesOf,
@@ -90,6 +91,8 @@ export async function copyBlobs(
         destination.write(path, { bytes, stream: read(blob, stopped) }),
       );
     } catch (error) {
+      // Azure does not let a write replace a blob in its archive tier.
+      if (size === "denied" && isAccessDenied(error)) return noteDenied(digest);
       if (errorCode(error) !== "blob-lost") throw error;
       const isAltered = error instanceof IoError && errorCode(error.cause) === "corrupt";
       if (isAltered && !blob.verify) return copy({ ...blob, verify: true }, stopped);

@@ -33,6 +33,20 @@ test("a backup copies an unreadable blob again", async () => {
   assert.deepEqual((await restore(destination)).blobs, ["one", "two"]);
 });
 
+test("an unreadable blob that cannot be replaced is reported, and the others are still copied", async () => {
+  const { destination, archived } = await createArchive();
+  archived.add(blobPath(digestOf("one")));
+  const write: Destination["write"] = (path, content) =>
+    archived.has(path)
+      ? Promise.reject(new IoError("io", "archived", { code: "EACCES" }))
+      : destination.write(path, content);
+  const source = createMemorySource({ blobs: ["one", "three"] });
+  const { obstacle = "" } = await backUp(source, { ...destination, write });
+  assert.match(obstacle, /refuses to read/);
+  archived.clear();
+  assert.deepEqual((await restore(destination)).blobs, ["one", "three"]);
+});
+
 test("the only copy of a blob is not good while it is unreadable, and is used again afterwards", async () => {
   const { source, destination, archived } = await createArchive();
   archived.add(blobPath(digestOf("one")));

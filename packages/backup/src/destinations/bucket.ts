@@ -3,7 +3,7 @@
 
 import { buffer } from "node:stream/consumers";
 import { assert, errorCode, IoError } from "@sampan/env";
-import { isAccessDenied, type Objects, requestError } from "@sampan/oci/objects";
+import { isAccessDenied, type ObjectKeys, type Objects, requestError } from "@sampan/oci/objects";
 import type { ByteRange, RangedDestination, ReadableSize, SizedStream } from "./destination.ts";
 
 const defaultPartBytes = 8 * 1024 * 1024;
@@ -100,6 +100,8 @@ export function createBucketDestination(
   }
 
   async function* list(folder: string, depth = Number.POSITIVE_INFINITY): AsyncGenerator<string> {
+    const children = Number.isFinite(depth) && objects.children?.(prefix + folder);
+    if (children) return yield* listByLevel(folder, children, depth);
     let pages = objects.pages(prefix + folder);
     for (;;) {
       const page = await at(folder, () => pages.next());
@@ -109,11 +111,30 @@ export function createBucketDestination(
       const last = page.value.keys.at(-1) ?? "";
       const names = last.slice(prefix.length + folder.length).split("/");
       if (!page.value.more || last.endsWith("/") || names.length <= depth + 1) continue;
-      // In another order, the jump below could skip folders.
-      if (!objects.sortsSlashAsByte) continue;
       // Keys are listed in order, and a tilde sorts after every name in the layout.
       const after = `${prefix}${folder}${names.slice(0, depth + 1).join("/")}/~`;
       if (after > last) pages = objects.pages(prefix + folder, after);
+    }
+  }
+
+  async function* listByLevel(
+    folder: string,
+    children: AsyncGenerator<ObjectKeys>,
+    depth: number,
+  ): AsyncGenerator<string> {
+    for (;;) {
+      const page = await at(folder, () => children.next());
+      if (page.done) return;
+      for (const key of page.value.keys) {
+        const path = key.slice(prefix.length);
+        if (path === folder) continue;
+        if (!path.endsWith("/")) yield path;
+        else if (depth > 0) yield* list(path, depth - 1);
+        else {
+          const first = await list(path).next();
+          if (!first.done) yield first.value;
+        }
+      }
     }
   }
 

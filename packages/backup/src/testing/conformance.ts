@@ -39,6 +39,18 @@ export function destinationConformance(
     assert.deepEqual(await pathsIn(destination, ""), ["a/c/d", "ab"]);
   });
 
+  test(`${name}: a listing with a depth has every file above it, and one of each deeper folder`, async (t) => {
+    const destination = await open(t);
+    const shallow = ["top/a", "top/b-c/file", "top/b/file", "top/b/other"];
+    for (const path of [...shallow, "top/b/deep/1", "top/b/deep/2", "top/d/e/f/3", "topmost"])
+      await destination.write(path, Buffer.from("x"));
+    const paths: string[] = [];
+    for await (const path of destination.list("top/", 1)) paths.push(path);
+    const isDeep = (path: string) => path.startsWith("top/b/deep/");
+    assert.deepEqual(paths.filter((path) => !isDeep(path)).sort(), [...shallow, "top/d/e/f/3"]);
+    assert.ok(paths.some(isDeep));
+  });
+
   test(`${name}: a backup with parts is restored, and is pruned without a trace`, async (t) => {
     const destination = await open(t);
     const contents = { records: { a: "1", b: "2", c: "3" }, files: {}, blobs: ["x"] };

@@ -33,7 +33,6 @@ import { UrlSigner } from "./signed-urls.ts";
 
 export class AzureObjects implements Objects {
   readonly service = "Azure";
-  readonly sortsSlashAsByte = false;
   /** No upload needs an abort, so the empty list is complete. */
   readonly listsMultiparts = true;
   readonly #env: Env;
@@ -118,6 +117,11 @@ export class AzureObjects implements Objects {
     if (after !== null) return listPagesAfter(listed, prefix, after);
     const query = { prefix, pageKeysMax: Math.min(pageKeysMax, namesPerPageMax), isShallow: false };
     return listPages(listed, query);
+  }
+
+  children(folder: string): AsyncGenerator<ObjectKeys> {
+    const listed = { client: this.#client, container: this.#container };
+    return listPages(listed, { prefix: folder, pageKeysMax: namesPerPageMax, isShallow: true });
   }
 
   list(prefix: string, after: string | null, limit: number): Promise<ObjectKeys> {

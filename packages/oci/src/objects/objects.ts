@@ -85,8 +85,6 @@ export interface Part {
 export interface Objects {
   /** The service's name in messages. */
   readonly service: "S3" | "Azure";
-  /** Is false if `pages` may put `a/b` before `a-b`, as Azure's hierarchical namespace does. */
-  readonly sortsSlashAsByte: boolean;
   /** Is false if the last listing of multipart uploads showed that the service lacks the request. */
   readonly listsMultiparts: boolean;
   put(key: string, bytes: ObjectBody, options?: PutOptions): Promise<void>;
@@ -107,6 +105,11 @@ export interface Objects {
    * page may be short or empty. Callers delete what a listing lacks, so one that is cut short throws.
    */
   pages(prefix: string, after?: string | null, pageKeysMax?: number): AsyncGenerator<ObjectKeys>;
+  /**
+   * Lists one level, where a subfolder is a key that ends with a slash. A service has this if `pages` may
+   * put `a/b` before `a-b`, as Azure's hierarchical namespace does, so that `after` cannot skip a folder.
+   */
+  children?(folder: string): AsyncGenerator<ObjectKeys>;
   /** Returns the first `limit` keys of `pages`, and fewer only if there are no more. */
   list(prefix: string, after: string | null, limit: number): Promise<ObjectKeys>;
   /** Checks with one request that the prefix can be listed. */

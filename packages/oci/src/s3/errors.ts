@@ -7,7 +7,6 @@ import {
   type RequestFailure as S3Failure,
 } from "../objects/failure.ts";
 
-export { isAccessDenied } from "../objects/failure.ts";
 export { readS3Failure, type S3Failure };
 
 /**

@@ -55,7 +55,6 @@ export interface S3RequestOptions extends RequestOptions {
 
 export class S3Objects implements Objects {
   readonly service = "S3";
-  readonly sortsSlashAsByte = true;
   readonly #target: S3Target;
   readonly #client: S3Client;
   /** For large writes and for completing multipart uploads: it has a longer idle timeout. */
