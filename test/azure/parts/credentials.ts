@@ -57,7 +57,7 @@ test("a SAS for the account, in Azure's variable", async (t) => {
 
 test("a key, in Azure's connection string", async (t) => {
   const { account, key, endpoint } = given;
-  const text = `DefaultEndpointsProtocol=http;AccountName=${account};AccountKey=${key};BlobEndpoint=${endpoint};`;
+  const text = `AccountName=${account};AccountKey=${key};BlobEndpoint=${endpoint};`;
   const place = await createPlace();
   const location = { SAMPAN_BLOBS: place.url };
   await expectStored(t, { ...place, location }, { AZURE_STORAGE_CONNECTION_STRING: text }, key);

@@ -99,9 +99,8 @@ test(`a registry in a cgroup of ${limitMiB} MiB stores and serves ${blobMiB} MiB
   reportPeak("pull");
   clearInterval(sampler);
   const status = readFileSync(`/proc/${registry.process.pid}/status`, "utf8");
-  t.diagnostic(
-    `peak of resident memory, with mapped files: ${Math.round(Number(/VmHWM:\s*(\d+)/.exec(status)?.[1]) / 1024)} MiB`,
-  );
+  const residentKiB = Number(/VmHWM:\s*(\d+)/.exec(status)?.[1]);
+  t.diagnostic(`peak of resident memory, with mapped files: ${Math.round(residentKiB / 1024)} MiB`);
   equal(`sha256:${pulled.digest("hex")}`, digest);
   equal(cgroup.kills(), 0, "the kernel has killed the registry");
   ok((await place.list("blobs/")).some(({ bytes }) => bytes === blobMiB * MiB));
