@@ -44,7 +44,9 @@ function parseKey(key: string): Result<AzureSecret, string> {
 }
 
 function parseSas(text: string): Result<AzureSecret, string> {
-  const token = text.slice(text.indexOf("?") + 1).replaceAll("&amp;", "&");
+  const query = text.slice(text.indexOf("?") + 1).replaceAll("&amp;", "&");
+  // Repairs a URL-decoded signature, whose `+` Azure would read as a space. Escapes stay as they are.
+  const token = query.replace(/(?<=(?:^|&)sig=)[^&]+/, encodeBase64Signs);
   const fields = new URLSearchParams(token);
   if (!fields.get("sig") || !fields.get("sv") || !/^[!-~]+$/.test(token) || token.includes("#")) {
     return err("is not a SAS, which has the form sv=…&sig=…; put it in quotes in a shell");
@@ -53,6 +55,10 @@ function parseSas(text: string): Result<AzureSecret, string> {
   const account = origin === null ? null : accountInEndpoint(origin);
   const endpoint = account === null ? null : origin;
   return ok({ credentials: { type: "sas", token }, account, endpoint });
+}
+
+function encodeBase64Signs(text: string): string {
+  return text.replace(/[+/=]/g, encodeURIComponent);
 }
 
 function parseConnectionString(text: string): Result<AzureSecret, string> {
@@ -93,5 +99,6 @@ export function azureSecretParts(text: string): string[] {
   const parts = [...text.matchAll(/(?:AccountKey|\bsig)=([^;&\s"']+)/gi)];
   return [text.replace(/^[\s"']+|[\s"']+$/g, ""), ...parts.map(([, part = ""]) => part)]
     .flatMap((part) => [part, part.replace(/%(2B|2F|3D)/gi, decodeURIComponent)])
+    .flatMap((part) => [...new Set([part, encodeBase64Signs(part)])])
     .filter((part) => part !== "");
 }

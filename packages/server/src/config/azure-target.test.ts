@@ -81,6 +81,8 @@ test("credentials are accepted as people paste them", () => {
     ],
     [{ ...account, SAMPAN_AZURE_SAS: `?${token}\n`, AZURE_STORAGE_KEY: "for another tool" }, bySas],
     [{ ...account, AZURE_STORAGE_SAS_TOKEN: token }, bySas],
+    [{ ...account, SAMPAN_AZURE_SAS: decodeURIComponent(token) }, bySas],
+    [{ ...account, SAMPAN_AZURE_SAS: token.replace("%2B", "+") }, bySas],
     [{ SAMPAN_AZURE_SAS: `${common.endpoint}/images?${token}` }, bySas],
     [
       { SAMPAN_AZURE_SAS: `BlobEndpoint=${common.endpoint}/;SharedAccessSignature=${token}` },
@@ -169,4 +171,5 @@ test("the parts of a secret include its key or signature alone", () => {
   assert.ok(azureSecretParts(connection).includes(key));
   assert.ok(azureSecretParts(`?${token}`).includes("SECRET%2Bs%3D"));
   assert.ok(azureSecretParts(`?${token}`).includes("SECRET+s="));
+  assert.ok(azureSecretParts(decodeURIComponent(token)).includes("SECRET%2Bs%3D"));
 });
