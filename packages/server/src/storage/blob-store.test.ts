@@ -236,6 +236,10 @@ test("a lost bucket, a foreign claim and unlisted uploads are findings until the
     const code = /^blob-store-claimed.*take-over (\w+)/.exec(await findingsOf(records, first))?.[1];
     ok(code);
     equal(await findingsOf(records, await start({ blobsTakeOver: code })), "");
+    for (const key of s3.bucket.objects.keys()) s3.bucket.objects.delete(key);
+    match(await findingsOf(records, first), /claim is missing.*start will be refused.*take-over/);
+    const refused = await openBlobStore(env, { records, config: configOf(s3, "s3://images") });
+    match(refused.ok ? "" : refused.error, /--blobs-take-over t/);
   }));
 
 test("a bucket that lists but refuses writes is a finding until it stores a blob", (t) =>

@@ -167,13 +167,13 @@ async function openFilesystem(
   });
 }
 
+export const claimMissingText =
+  "this installation's claim is missing, so it was unmounted or emptied";
+
 /** Unlike the lookup of a blob, this notices a deleted bucket and the empty directory under a mount. */
 async function probeClaims(claims: ClaimList): Promise<void> {
   if ((await claims.list()).length > 0) return;
-  throw new IoError(
-    "not-found",
-    "this installation's claim is missing, so it was unmounted or emptied",
-  );
+  throw new IoError("not-found", claimMissingText);
 }
 
 /** A symbolic link or a mount point can lead a copy of the directory to the original's blobs. */

@@ -4,11 +4,15 @@ import { type Clock, errorMessage } from "@sampan/env";
 import type { HealthCheck } from "@sampan/env/health";
 import { probeWrite } from "@sampan/registry/meta";
 import { checkTimeoutMs } from "../admin/dependency-probe.ts";
-import type { BlobStoreState } from "./blob-store.ts";
+import { type BlobStoreState, claimMissingText } from "./blob-store.ts";
 import type { Records } from "./records.ts";
 import { probeStore } from "./store-probe.ts";
 
 const failureShownMs = 3_600_000;
+const emptiedRemedy =
+  "The next start will be refused. Put the objects back, or restore a backup. To go on without " +
+  "them, restart once with the `--blobs-take-over` code that the refusal prints, and push the " +
+  "images that `sampan store check` lists again.";
 
 export interface StoresDeps {
   readonly clock: Clock;
@@ -52,7 +56,8 @@ export const storesChecks: readonly HealthCheck<StoresDeps>[] = [
     async run({ clock, blobState: { name, probe } }) {
       const failure = await failureOf(clock, probe);
       if (failure === null) return [];
-      const remedy = remediesFor(name).unreachable;
+      const isEmptied = failure === claimMissingText && /^(s3|azure):\/\//.test(name);
+      const remedy = isEmptied ? emptiedRemedy : remediesFor(name).unreachable;
       return [{ object: name, message: `The blob store cannot be used: ${failure}.`, remedy }];
     },
   },

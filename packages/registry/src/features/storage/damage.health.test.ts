@@ -286,6 +286,7 @@ worldTest("an empty volume marks nothing, but any number of lost files do", {}, 
   await world.expect(500, "GET", blobPath);
   assert.equal(await shown(world), "");
   assert.match(await shown(world, blobStoreEmpty), /has none of the blobs/);
+  assert.match(blobStoreEmpty.remedy, /bucket, container or mounted directory/);
   assert.deepEqual(await marked(world), []);
   await rename(`${volume}.away`, volume);
   assert.equal(await shown(world, blobStoreEmpty), "");

@@ -84,8 +84,8 @@ export const blobStoreEmpty: HealthCheck<Deps> = {
   severity: "error",
   description: "A reader missed a blob, and the blob store also lacks a sample of the others.",
   remedy:
-    "Mount the volume, or correct the `blobs` setting. If the blobs are lost, restore a backup, or " +
-    "push the images that `sampan store check` lists again.",
+    "Check that the `blobs` setting names the right bucket, container or mounted directory. " +
+    "If the blobs are lost, restore a backup, or push the images that `sampan store check` lists again.",
   async run(deps) {
     const records = await withSnapshot(deps.store, async (reader) => {
       const suspects = await listSuspects(reader, { after: null, limit: suspectsPage });
