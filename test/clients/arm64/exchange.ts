@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { freeAddress } from "@sampan/env/testing/ports";
 import { randomImage, seededRandom, writeLayout } from "@sampan/oci/testing";
 import { type Child, launch, run, tryRun } from "../../harness/command.ts";
-import { returns200 } from "../../harness/probes.ts";
+import { isListening, returns200 } from "../../harness/probes.ts";
 import { root } from "../../harness/root.ts";
 import { password } from "../package/servers.ts";
 import type { Machine } from "./emulator.ts";
@@ -99,6 +99,8 @@ async function useRegistryAndAgent(session: Session, round: number): Promise<voi
   const data = ["--data", join(folder, "registry")];
   const ports = ["--listen", registry, "--admin-listen", "off", "--supernode-listen", supernode];
   const up = await serve(registry, ["up", ...data, ...ports]);
+  // The registry is ready before its supernode is.
+  await up.ready(() => isListening(supernode), { timeoutMs: startMsMax });
   const token = /join_\S+/.exec(await command("supernode", "token", ...data))?.[0] ?? "";
   const agent = await serve(admin, [
     ...["agent", "join", supernode, "--token", token, "--data", join(folder, "agent")],
@@ -150,15 +152,20 @@ async function useStore(
   round: number,
 ): Promise<void> {
   const { pd, store, status } = addresses;
-  await serve(status, [
+  const node = await serve(status, [
     ...["kv", "up", "--data", join(folder, "kv"), "--pd-listen", pd],
     ...["--store-listen", store, "--status-listen", status],
   ]);
   // `char` is unsigned on arm64 and signed on x86-64, so these keys would sort differently by it.
   const keys = ["6b80", "6b7f", "6bff"].slice(0, round + 1);
   const flags = ["--txn", "--hex", "--pd", pd];
-  await command("kv", "put", keys[round] ?? "", `ff0${round}`, ...flags);
-  const rows = (await command("kv", "scan", ...flags)).toLowerCase().match(/^6b\w+\s+\w+$/gm);
+  // Under emulation, a command can miss its deadline of a few seconds. Both can be repeated.
+  const kv = async (...args: string[]) => {
+    const attempt = async () => ({ output: await command("kv", ...args, ...flags) });
+    return (await node.waitFor(`kv ${args[0]}`, attempt, { timeoutMs: startMsMax })).output;
+  };
+  await kv("put", keys[round] ?? "", `ff0${round}`);
+  const rows = (await kv("scan")).toLowerCase().match(/^6b\w+\s+\w+$/gm);
   const expected = keys.map((key, index) => `${key} ff0${index}`).sort();
   equal(rows?.map((row) => row.replace(/\s+/, " ")).join(), expected.join());
 }
