@@ -122,11 +122,11 @@ function failureOf(env: Env, error: unknown, request: FastifyRequest): ApiReply 
   if (isClientError(error)) return failed("bad-request", errorMessage(error));
   // The store closes under a request that outlasts the server's shutdown.
   if (code === "unavailable" || code === "closed") {
-    env.log.warn("the metadata store is unavailable", {
+    env.log.warn("the blob store or the metadata store is unavailable", {
       request: request.id,
       error: errorMessage(error),
     });
-    return failed("unavailable", "the metadata store is unavailable; try again", {
+    return failed("unavailable", "the blob store or the metadata store is unavailable; try again", {
       "Retry-After": "5",
     });
   }
