@@ -24601,6 +24601,8 @@ paths:
                             - manifest
                             - record
                           type: string
+                        transient:
+                          type: boolean
                         unused:
                           type: boolean
                       required:

@@ -31,6 +31,8 @@ check("a store that does not answer is unhealthy", async ({ call, store }) => {
   await store.close();
   const health = await call("GET /api/v2.0/health", { authorization: null });
   assert.deepEqual([health.status, health.json.status], [200, "unhealthy"]);
+  const { text } = await call("POST /api/v2.0/system/store/check");
+  assert.match(text, /the blob store or the metadata store is unavailable/);
 });
 
 check("every answer carries a request's number, its own where it has one", async ({ call }) => {
@@ -481,5 +483,6 @@ check("the check of the store finds what its records miss", async ({ store, call
   ]);
   // Their records point at locations that the blob store does not have.
   assert.deepEqual(found.sort(), image.blobs.map((digest) => [digest, "unreadable"]).sort());
+  assert.equal(answer.json.findings[0].transient, true);
   assert.equal((await call("POST /api/v2.0/system/store/check?after=%00nonsense")).status, 200);
 });

@@ -86,6 +86,9 @@ test("store check advises a push only for content that an image uses", async (co
   }
   match(await check(unused, unused), /2 are damaged; no image uses this content, so it needs no/);
   match(await check(used, unused), /push the affected images again\. Content that no image uses/);
+  const unread = { ...used, damage: "unreadable", transient: true };
+  match(await check(unread, unread), /10 B, 2 could not be read; check the blob store/);
+  match(await check(used, unread), /1 is damaged; push.*Another 1 could not be read/);
 });
 
 test("store repair-record explains its argument when it gets a digest", async (context) => {

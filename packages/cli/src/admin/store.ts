@@ -27,7 +27,7 @@ repositories share the repaired blob. Content that no image uses needs no
 repair: garbage collection removes it.
 For a damaged record of the metadata, the check prints the remedy, which is
 usually sampan store repair-record with the record's key.
-The exit code is 0 if nothing is damaged, and 1 otherwise.`,
+The exit code is 0 if everything was read and is intact, and 1 otherwise.`,
       examples: ["sampan store check", "sampan store check --json | jq -r '.findings[].digest'"],
       run: check,
     }),
@@ -144,12 +144,20 @@ async function check({ terminal, server, options }: Call): Promise<void> {
     if (report.findings.length === 0) terminal.out(`no damage found: ${summary(report)}\n`);
   }
   if (report.findings.length === 0) return;
-  const damaged = report.findings.length === 1 ? "1 is" : `${report.findings.length} are`;
-  throw new CommandFailure(`${summary(report)}, ${damaged} damaged; ${remedyOf(report)}`);
+  throw new CommandFailure(`${summary(report)}, ${verdictOf(report)}`);
+}
+
+function verdictOf({ findings }: Report): string {
+  const damaged = findings.filter((finding) => finding.transient !== true);
+  const unread = findings.length - damaged.length;
+  const outage = `${unread} could not be read; check the blob store with sampan doctor, then run this again`;
+  if (damaged.length === 0) return outage;
+  const damage = `${damaged.length} ${damaged.length === 1 ? "is" : "are"} damaged; ${remedyOf(damaged)}`;
+  return unread === 0 ? damage : `${damage}. Another ${outage}`;
 }
 
 /** Unused content may have been purged, and a push would undo that. */
-function remedyOf({ findings }: Report): string {
+function remedyOf(findings: Report["findings"]): string {
   const unused = findings.filter((finding) => finding.unused === true).length;
   const collected = "needs no repair, and garbage collection removes it";
   if (unused === findings.length) return `no image uses this content, so it ${collected}`;

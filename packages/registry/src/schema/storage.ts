@@ -53,6 +53,8 @@ export const storeCheckSchema = {
           detail: { type: "string" },
           /** True if no image has the content, not even in the recycle bin. It needs no repair. */
           unused: { type: "boolean" },
+          /** True if the blob store is unavailable, refuses access or is empty. The content may be intact. */
+          transient: { type: "boolean" },
         },
       },
     },

@@ -23,6 +23,8 @@ export interface Finding {
   readonly detail: string;
   /** No image has the content, so it needs no repair. */
   readonly unused?: true;
+  /** The blob store is unavailable, refuses access or is empty, so the content may be intact. */
+  readonly transient?: boolean;
 }
 
 export interface CheckPage {
@@ -143,6 +145,12 @@ async function checkRecord(deps: StoreCheckDeps, record: StoredRecord): Promise<
   );
   const advice = fault.isDenied ? "; restore access to it, since a push would skip it" : "";
   const detail = `${fault.detail}${advice}; ${uses}`;
-  const finding = { kind, digest, damage: fault.damage, detail };
+  const finding = {
+    kind,
+    digest,
+    damage: fault.damage,
+    detail,
+    ...(fault.isTransient && { transient: true }),
+  };
   return isNeeded || fault.isDenied ? finding : { ...finding, unused: true };
 }
