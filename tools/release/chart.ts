@@ -1,9 +1,12 @@
 // Packs the Helm chart.
 
-import { readFileSync } from "node:fs";
+import { cpSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
+import { imagePath } from "./image.ts";
+import { indexPath } from "./image-index.ts";
 import type { Release } from "./release.ts";
+import { inTemporaryFolder } from "./system.ts";
 import { packTar } from "./tar.ts";
 
 /** The name that Helm would choose is taken by the npm package. */
@@ -17,5 +20,20 @@ export function packChart(release: Release): void {
   if (version !== release.version || appVersion !== release.version) {
     throw new Error(`set version and appVersion in charts/sampan/Chart.yaml to ${release.version}`);
   }
-  packTar(release.root, chartPath(release), charts, ["sampan"]);
+  const hasOneImage =
+    existsSync(imagePath(release, release.arch)) && !existsSync(indexPath(release));
+  inTemporaryFolder((folder) => {
+    cpSync(join(charts, "sampan"), join(folder, "sampan"), { recursive: true });
+    const values = join(folder, "sampan", "values.yaml");
+    if (hasOneImage)
+      writeFileSync(values, withArchitecture(readFileSync(values, "utf8"), release.arch));
+    packTar(release.root, chartPath(release), folder, ["sampan"]);
+  });
+}
+
+/** Keeps the pods of a release without an index off the nodes that cannot run its image. */
+export function withArchitecture(values: string, arch: string): string {
+  const line = /^( {2}architectures:) .*$/m;
+  if (!line.test(values)) throw new Error("charts/sampan/values.yaml lacks image.architectures");
+  return values.replace(line, `$1 [${arch === "x64" ? "amd64" : arch}]`);
 }
