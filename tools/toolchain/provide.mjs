@@ -84,10 +84,15 @@ export async function provideToolchain(clone, problem) {
       }));
     if (prefix !== undefined) return pathWith(prefix);
   }
-  const conda = "Without root, put micromamba, mamba or conda in the PATH, and run this again.";
+  // The system's packages do not help if its RocksDB is too old.
+  const isTooOld = [problem, ...failures].some((text) => text.includes("or newer is required"));
+  const put = isTooOld ? "Put" : "Without root, put";
+  const conda = `${put} micromamba, mamba or conda in the PATH, and run this again.`;
   const hasConda = sources[1].programs.some((each) => findProgram(each) !== null);
   const hint = hasConda || process.platform !== "linux" ? [] : [conda];
-  throw new Error([...failures, `${problem}. ${installAdvice()}`, ...hint].join("\n"));
+  throw new Error(
+    [...failures, isTooOld ? problem : `${problem}. ${installAdvice()}`, ...hint].join("\n"),
+  );
 }
 
 /**
