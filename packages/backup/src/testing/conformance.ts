@@ -39,7 +39,7 @@ export function destinationConformance(
     assert.deepEqual(await pathsIn(destination, ""), ["a/c/d", "ab"]);
   });
 
-  test(`${name}: a listing with a depth has every file above it, and one of each deeper folder`, async (t) => {
+  test(`${name}: a listing with a depth has all files above it, and one of each folder below`, async (t) => {
     const destination = await open(t);
     const shallow = ["top/a", "top/b-c/file", "top/b/file", "top/b/other"];
     for (const path of [...shallow, "top/b/deep/1", "top/b/deep/2", "top/d/e/f/3", "topmost"])

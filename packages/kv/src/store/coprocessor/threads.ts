@@ -174,7 +174,7 @@ class QueryThread {
 
   /** Only an atomic read is sure to see the other thread's latest write, and all of it. */
   #evaluatingId(): number {
-    return Number(Atomics.load(this.#evaluating, 0));
+    return Number(Atomics.load(this.#evaluating, 0)); // tidy: only a real thread writes it
   }
 
   /** Fails the task that the thread was evaluating, or else its oldest. Clients retry the others. */
