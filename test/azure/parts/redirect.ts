@@ -6,7 +6,11 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { sha256 } from "../../clients/registry/comparison.ts";
 import { createImageSet } from "../../clients/registry/images.ts";
-import { freeEndpoint, startSampanDaemon } from "../../clients/registry/registry-under-test.ts";
+import {
+  administrator,
+  freeEndpoint,
+  startSampanDaemon,
+} from "../../clients/registry/registry-under-test.ts";
 import { createCopier } from "../../clients/servers/skopeo-copy.ts";
 import { isInstalled } from "../../harness/command.ts";
 import { createPlace, given, newFolder } from "../world.ts";
@@ -28,9 +32,11 @@ test("skopeo pulls through signed URLs, each of which can only read its blob", {
   const { layers } = JSON.parse(
     await readFile(join(image.path, "blobs", ...image.digest.split(":")), "utf8"),
   );
+  const headers = { authorization: `Basic ${btoa(`admin:${administrator.password}`)}` };
   const signed: URL[] = [];
   for (const { digest } of layers) {
     const answer = await fetch(`http://${endpoint.host}/v2/library/app/blobs/${digest}`, {
+      headers,
       redirect: "manual",
     });
     equal(answer.status, 307);
