@@ -162,7 +162,8 @@ async function useStore(
   // Under emulation, a command can miss its deadline of a few seconds. Both can be repeated.
   const kv = async (...args: string[]) => {
     const attempt = async () => ({ output: await command("kv", ...args, ...flags) });
-    return (await node.waitFor(`kv ${args[0]}`, attempt, { timeoutMs: startMsMax })).output;
+    const waiting = { timeoutMs: startMsMax, retryErrors: true };
+    return (await node.waitFor(`kv ${args[0]}`, attempt, waiting)).output;
   };
   await kv("put", keys[round] ?? "", `ff0${round}`);
   const rows = (await kv("scan")).toLowerCase().match(/^6b\w+\s+\w+$/gm);
