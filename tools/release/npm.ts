@@ -6,8 +6,14 @@ import { stagePackage } from "../package/stage.mjs";
 import { filesBelow } from "./files.ts";
 import { run } from "./run.ts";
 
-/** Types, source maps, binaries for the Bare runtime, and CI workflows. */
-const unusedFile = /\.(d\.[cm]?ts|[cm]?[jt]s\.map|bare)$|\/node_modules\/.*\/\.github\//;
+const unusedFiles = [
+  // Types, source maps, binaries for the Bare runtime, and CI workflows.
+  /\.(d\.[cm]?ts|[cm]?[jt]s\.map|bare)$|\/node_modules\/.*\/\.github\//,
+  // What a library ships for its own developers.
+  /\/node_modules\/(@[^/]+\/)?[^/@]+\/((tests?|docs|examples?|benchmarks?)\/|CHANGELOG\.md$)/,
+  // The builds of Azure's SDK for other runtimes.
+  /\/node_modules\/@(azure|typespec)\/[^/]+\/dist\/(browser|react-native)\//,
+];
 
 /** Returns the path of the package. The clone must be built. */
 export function packNpm(root: string, output: string, version: string): string {
@@ -41,7 +47,9 @@ export function installLocked(root: string, npmPackage: string, target: string):
   rmSync(join(project, "node_modules", ".package-lock.json"));
   renameSync(join(project, "node_modules"), join(target, "node_modules"));
   rmSync(project, { recursive: true });
-  for (const file of filesBelow(target)) if (unusedFile.test(file)) rmSync(file);
+  for (const file of filesBelow(target)) {
+    if (unusedFiles.some((pattern) => pattern.test(file.slice(target.length)))) rmSync(file);
+  }
   run("find", [target, "-type", "d", "-empty", "-delete"]);
 }
 
