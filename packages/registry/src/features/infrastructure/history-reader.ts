@@ -11,13 +11,13 @@ import {
 import { sumHistories } from "./history.core.ts";
 import type { HistorySource } from "./history-source.ts";
 import { cacheReports, type ReadReport } from "./report-cache.ts";
+import type { Infrastructure } from "./sources.ts";
+import { createGather } from "./supernode-reads.ts";
 
 export type ReadHistory = (
   part: HistoryPart,
   span: HistorySpan,
 ) => Promise<Result<ApiHistory, string>>;
-import type { Infrastructure } from "./sources.ts";
-import { createGather } from "./supernode-reads.ts";
 
 export function createHistoryReader(
   env: Env,
