@@ -1,14 +1,17 @@
 // `npm run s3`: runs the blob conformance suite, a registry's recycle bin and the guide to moving blobs
-// against SeaweedFS. The last line counts the tests.
+// against SeaweedFS. `--short` leaves out the guide. The last line counts the tests.
 
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { parseArgs } from "node:util";
 import type { Score } from "../clients/suite.ts";
 import { findWeed, startSeaweedFs } from "./seaweedfs.ts";
 import { reportSuite, runTestFile, sumOf } from "./test-files.ts";
 
 const environment = { AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: "true" };
+const { short } = parseArgs({ options: { short: { type: "boolean" } } }).values;
+const files = ["conformance.js", "undo.js", ...(short ? [] : ["moving-blobs.js"])];
 
 await reportSuite(async (): Promise<Score> => {
   const weed = await findWeed();
@@ -21,7 +24,7 @@ await reportSuite(async (): Promise<Score> => {
     const server = await startSeaweedFs(weed, folder);
     try {
       // The files mostly wait, so they run together.
-      const runs = ["conformance.js", "undo.js", "moving-blobs.js"].map((file) =>
+      const runs = files.map((file) =>
         runTestFile(new URL(file, import.meta.url), server.place, environment),
       );
       return sumOf(await Promise.all(runs));

@@ -130,7 +130,6 @@ export const slowTests = [
   "test/clients/swarm/overview.test.ts",
   "test/clients/harbor/content-faults.test.ts",
   "test/clients/harbor/import-access.test.ts",
-  "test/clients/harbor/import-ids.test.ts",
   "test/clients/harbor/import.test.ts",
   "test/compatibility/flashback-data.test.ts",
   "test/compatibility/full-registry.test.ts",
@@ -177,4 +176,5 @@ export const soakTests = [
   "packages/sim/src/simulations/registry.test.ts",
   "packages/sim/src/simulations/replication.test.ts",
   "test/clients/harbor/import-faults.test.ts",
+  "test/clients/harbor/import-ids.test.ts",
 ];

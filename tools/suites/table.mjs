@@ -315,7 +315,7 @@ const suites = [
     command: `npm run --silent conformance${succeeds("go", "version") ? " -- --require" : ""}`,
   },
   // The blob store and the recycle bin on SeaweedFS. Skipped if neither `weed` nor micromamba is installed.
-  { name: "s3", command: "npm run --silent s3" },
+  { name: "s3", command: "npm run --silent s3 --", ci: "--short", soak: "" },
   // Blobs and backups on Azurite, which is installed from npm once, outside the clone.
   { name: "azure", command: "npm run --silent azure --", ci: "--short", soak: "" },
 
