@@ -84,7 +84,7 @@ async function checkStart(asUser: readonly string[]): Promise<void> {
   start.push("--supernode-listen", await freeAddress());
   const server = launch("unshare", [...asUser, `SAMPAN_ADMIN_PASSWORD=${password}`, ...start]);
   try {
-    const isReady = async () => (await fetch(`http://${host}/readyz`)).ok;
+    const isReady = async () => (await fetch(`http://${host}/readyz`).catch(() => null))?.ok;
     await server.ready(isReady, { timeoutMs: buildTimeoutMs });
     match(
       server.output(),
