@@ -42,7 +42,8 @@ try {
       await run("unshare", [...inRoot(machine), "sh", "-ec", script]);
       await run("unshare", [...asUser, "npm", "run", "build"]);
       await rm(join(machine, home, ".cache", "sampan"), { recursive: true });
-      await run("unshare", [...asUser, "node", "packages/rocksdb/build/sampan_rocksdb.node"]);
+      const load = 'require("./packages/rocksdb/build/sampan_rocksdb.node")';
+      await run("unshare", [...asUser, "node", "-e", load]);
     }),
   ];
   const failed = results.filter((passed) => !passed).length;
