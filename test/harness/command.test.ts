@@ -7,7 +7,9 @@ test("a command gets its input, directory and environment", async () => {
   const options = { input: "in\n", directory: "/", environment: { WORD: "word" } };
   equal(await run("sh", args, options), "in\n/\nword\n");
   equal(runSync("sh", args, options), "in\n/\nword\n");
-  equal(await run("/usr/bin/env", [], { ...options, inheritEnvironment: false }), "WORD=word\n");
+  const variables = await run("/usr/bin/env", [], { ...options, inheritEnvironment: false });
+  // With --newest, the test runner collects the warnings of every child process.
+  equal(variables.replace(/^NODE_REDIRECT_WARNINGS=.*\n/m, ""), "WORD=word\n");
 });
 
 test("a failure shows the exit code and the output", async () => {
