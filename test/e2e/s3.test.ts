@@ -14,7 +14,7 @@ import type { Store } from "@sampan/kv/txn";
 import { computeDigest } from "@sampan/oci/model";
 import { checkParts, spacedRanges } from "@sampan/oci/testing";
 import { createHttpServer, createRegistry, initialise } from "@sampan/registry";
-import { openS3Blobs } from "@sampan/registry/blobs/s3";
+import { openBucketBlobs } from "@sampan/registry/blobs/s3";
 import { startTestS3, type TestS3Server } from "@sampan/registry/blobs/s3/testing";
 
 const bucket = "images";
@@ -47,7 +47,7 @@ async function startRegistry(
 ): Promise<Registry> {
   const { store, s3 } = parts;
   const credentials = { accessKeyId, secretAccessKey: "secret" };
-  const opened = await openS3Blobs(env, {
+  const opened = await openBucketBlobs(env, {
     place: { bucket, region: "us-east-1", endpoint: s3.endpoint, pathStyle: true, credentials },
     prefix: "",
     owner: "test",

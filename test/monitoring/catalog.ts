@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import type { MetricOptions } from "@sampan/env";
 import type { NodeEnv } from "@sampan/env/node";
-import { openS3Blobs } from "@sampan/registry/blobs/s3";
+import { openBucketBlobs } from "@sampan/registry/blobs/s3";
 import { startTestS3 } from "@sampan/registry/blobs/s3/testing";
 import { formatAddress, withMemoryBudget } from "@sampan/server/config";
 import {
@@ -80,7 +80,7 @@ async function useS3(env: NodeEnv): Promise<void> {
     pathStyle: true,
     credentials,
   };
-  const opened = await openS3Blobs(env, {
+  const opened = await openBucketBlobs(env, {
     place,
     prefix: "",
     owner: "test",

@@ -198,7 +198,7 @@ export class AzureObjects implements Objects {
     }
   }
 
-  /** A body that nobody starts to read is dropped, because it would hold its connection forever. */
+  /** Drops a body that the caller never starts to read, because it would hold its connection forever. */
   #bodyOf(stream: Readable): AsyncIterable<Uint8Array> {
     const unreadMsMax = this.#client.idleTimeoutMs * largeWriteTimeoutFactor;
     const unread = this.#env.clock.timer(unreadMsMax, () => stream.destroy());

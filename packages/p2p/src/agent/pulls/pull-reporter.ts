@@ -75,7 +75,7 @@ export class PullReporter {
     return isCurrent;
   }
 
-  /** A supernode that has had a report and is not connected now is told in a later call. */
+  /** If a supernode that received a report is disconnected, a later call sends it the withdrawal. */
   #withdraw(pull: Pull): void {
     for (const link of this.#links()) {
       if (this.#sent.get(pull)?.delete(rendezvousName(link)))

@@ -5,7 +5,7 @@ import { createNodeEnv } from "@sampan/env/node";
 import { createSimulatedWorld } from "@sampan/env/simulated";
 import type { S3Target } from "@sampan/oci/s3";
 import { startTestS3, type TestS3Server } from "../testing/s3-server.ts";
-import { openS3Blobs } from "./open.ts";
+import { openBucketBlobs } from "./open.ts";
 
 const bucket = "blobs";
 const quiet = { level: "error", format: "json", stream: { write: () => undefined } } as const;
@@ -42,7 +42,7 @@ async function openIn(s3: TestS3Server, wrong: Wrong): Promise<string | null> {
     ...wrong.place,
   };
   const { env } = createSimulatedWorld(1);
-  const opened = await openS3Blobs(env, { place, prefix, owner, redirectSeconds: null });
+  const opened = await openBucketBlobs(env, { place, prefix, owner, redirectSeconds: null });
   if (!opened.ok) return opened.error;
   opened.value.close();
   assert.ok(timesAgree(opened.value.readClock() ?? 0, clock.now()), "the Date header is not read");

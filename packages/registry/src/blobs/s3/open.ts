@@ -115,6 +115,7 @@ export async function openBucketBlobs(
   }
 }
 
+// Earlier releases export it under this name.
 export { openBucketBlobs as openS3Blobs };
 
 function bucketClaims(objects: Objects, folder: string): ClaimList {

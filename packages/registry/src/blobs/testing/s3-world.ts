@@ -6,7 +6,7 @@ import type { TestContext } from "node:test";
 import type { Env } from "@sampan/env";
 import { createNodeEnv } from "@sampan/env/node";
 import type { BlobLocation, BlobStore, BlobUpload } from "../blobs.ts";
-import { type OpenS3Options, openS3Blobs } from "../s3/open.ts";
+import { type OpenS3Options, openBucketBlobs } from "../s3/open.ts";
 import { startTestS3, type TestS3Server } from "./s3-server.ts";
 
 const quiet = { level: "error", format: "json", stream: { write: () => undefined } } as const;
@@ -41,7 +41,7 @@ export async function startS3World(context: TestContext): Promise<S3World> {
     s3,
     place,
     async open(options = {}, processEnv = env): Promise<BlobStore> {
-      const opened = await openS3Blobs(processEnv, {
+      const opened = await openBucketBlobs(processEnv, {
         place,
         prefix: "",
         owner: "test",

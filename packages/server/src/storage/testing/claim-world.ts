@@ -11,7 +11,7 @@ import { createMemoryEngine } from "@sampan/kv/engine/memory";
 import type { Store } from "@sampan/kv/txn";
 import { computeDigest, parseRepositoryName } from "@sampan/oci/model";
 import type { BlobLocation, BlobStore } from "@sampan/registry/blobs";
-import { openS3Blobs } from "@sampan/registry/blobs/s3";
+import { openBucketBlobs } from "@sampan/registry/blobs/s3";
 import { startTestS3 } from "@sampan/registry/blobs/s3/testing";
 import { commitBlob, install } from "@sampan/registry/meta";
 import { readEnvironment, resolveConfig } from "../../config/config.ts";
@@ -138,7 +138,12 @@ export async function createWorld(t: TestContext) {
         pathStyle: true,
         credentials,
       };
-      const opened = await openS3Blobs(env, { place, prefix: "eu/", owner, redirectSeconds: null });
+      const opened = await openBucketBlobs(env, {
+        place,
+        prefix: "eu/",
+        owner,
+        redirectSeconds: null,
+      });
       if (!opened.ok) throw new Error(opened.error);
       closers.push(opened.value.close);
       return opened.value.blobs;
