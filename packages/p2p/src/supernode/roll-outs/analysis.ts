@@ -24,6 +24,8 @@ const pointsMax = 120;
 const slowMsMin = 3_000;
 /** A node is slow below this share of the median rate. */
 const slowShare = 0.5;
+/** A node is behind the others below this share of their median progress. */
+const behindShare = 0.75;
 
 /** Returns the rows by state, and the longest pull first. `nowMs` has the same base as their starts. */
 export function rank(rows: readonly NodeRow[], nowMs: number): RankedRow[] {
@@ -35,16 +37,22 @@ export function rank(rows: readonly NodeRow[], nowMs: number): RankedRow[] {
       bytesPerSecond: (1000 * row.movedBytes) / Math.max(durationMs, 1),
     };
   });
-  const usual = median(timed.filter((row) => row.movedBytes > 0).map((row) => row.bytesPerSecond));
-  const reasonOf = ({
-    bytesPerSecond,
-    cause,
-    durationMs,
-  }: (typeof timed)[number]): Reason | null => {
+  const receivers = timed.filter((row) => row.movedBytes > 0);
+  const usual = median(receivers.map((row) => row.bytesPerSecond));
+  const usualPercent = median(receivers.map((row) => row.percent));
+  const availableMs = firstFullEndMs(receivers);
+  // A node that begins early waits for pieces that nobody has yet, which lowers its rate too. So its link
+  // is blamed only if others are well ahead, or if it went on for longer than a usual pull after the first
+  // of them had everything.
+  const lags = ({ durationMs, movedBytes, percent, startMs }: NodeRow): boolean =>
+    percent < behindShare * usualPercent ||
+    startMs + durationMs - availableMs >= Math.max((1000 * movedBytes) / usual, slowMsMin);
+  const reasonOf = (row: (typeof timed)[number]): Reason | null => {
+    const { bytesPerSecond, cause, durationMs } = row;
     if (cause !== "network" && cause !== "client") return cause === "none" ? null : cause;
     if (durationMs < slowMsMin) return null;
     const isSlow = bytesPerSecond < slowShare * usual;
-    if (cause === "network") return isSlow ? "slow-link" : null;
+    if (cause === "network") return isSlow && lags(row) ? "slow-link" : null;
     // A slow link can be told only by comparison, but a slow client also on its own.
     return isSlow || rows.length === 1 ? "slow-client" : null;
   };
@@ -52,6 +60,17 @@ export function rank(rows: readonly NodeRow[], nowMs: number): RankedRow[] {
   return timed
     .map((row) => ({ ...row, reason: reasonOf(row) }))
     .sort((a, b) => order(a) - order(b) || b.durationMs - a.durationMs || a.node - b.node);
+}
+
+/**
+ * Returns when the first node was done, or Infinity. It leaves out nodes that needed far fewer bytes than
+ * the others, because they may have ended before the other layers could be had.
+ */
+function firstFullEndMs(rows: readonly NodeRow[]): number {
+  const bytesMin = behindShare * median(rows.map((row) => row.movedBytes));
+  return rows
+    .filter((row) => row.state === "done" && row.movedBytes >= bytesMin)
+    .reduce((first, row) => Math.min(first, row.startMs + row.durationMs), Infinity);
 }
 
 /** Of two middle values it returns the higher, so that one of two nodes can be the slow one. */

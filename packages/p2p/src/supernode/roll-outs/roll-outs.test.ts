@@ -97,6 +97,26 @@ test("the slowest node comes first with its reason, and an old agent is not repo
   deepEqual([at(0), at(11), at(16), at(20)].flat(), [1, 0, 2, 0, 5, 0, 1, 4]);
 });
 
+test("a node that began early and waited for pieces has no slow link, but a throttled one has", () => {
+  const { latest, report } = setUp();
+  const blamed = () => latest()?.nodes.flatMap(({ name, pull }) => (pull?.reason ? name : []));
+  const pulling = (node: string, percent: number, durationMs: number) =>
+    report(node, { state: "pulling", percent, movedBytes: 10 * percent, durationMs });
+  pulling("throttled", 10, 7_000);
+  pulling("early", 58, 4_000);
+  for (const node of ["a", "b", "c"]) pulling(node, 60, 500);
+  deepEqual(blamed(), ["throttled"]);
+
+  pulling("throttled", 90, 17_000);
+  report("early", { startedAgoMs: 14_000, durationMs: 4_400 });
+  for (const node of ["a", "b", "c"]) report(node, { startedAgoMs: 10_500, durationMs: 800 });
+  // This node had the other layers, so its end does not show that they could be had.
+  report("partial", { startedAgoMs: 16_000, durationMs: 100, movedBytes: 100 });
+  deepEqual(blamed(), ["throttled"]);
+  report("throttled", { durationMs: 18_000 });
+  deepEqual(blamed(), ["throttled"]);
+});
+
 test("absurd times still give a timeline of at most 120 points, and valid dates", () => {
   const { latest, report } = setUp();
   report("a", { durationMs: 2 ** 48 - 1, percent: 65_535 });
