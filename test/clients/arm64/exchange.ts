@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { freeAddress } from "@sampan/env/testing/ports";
 import { randomImage, seededRandom, writeLayout } from "@sampan/oci/testing";
 import { type Child, launch, run, tryRun } from "../../harness/command.ts";
-import { isListening, returns200 } from "../../harness/probes.ts";
+import { returns200 } from "../../harness/probes.ts";
 import { root } from "../../harness/root.ts";
 import { password } from "../package/servers.ts";
 import type { Machine } from "./emulator.ts";
@@ -99,8 +99,6 @@ async function useRegistryAndAgent(session: Session, round: number): Promise<voi
   const data = ["--data", join(folder, "registry")];
   const ports = ["--listen", registry, "--admin-listen", "off", "--supernode-listen", supernode];
   const up = await serve(registry, ["up", ...data, ...ports]);
-  // The registry is ready before its supernode is.
-  await up.ready(() => isListening(supernode), { timeoutMs: startMsMax });
   const token = /join_\S+/.exec(await command("supernode", "token", ...data))?.[0] ?? "";
   const agent = await serve(admin, [
     ...["agent", "join", supernode, "--token", token, "--data", join(folder, "agent")],

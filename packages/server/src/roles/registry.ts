@@ -183,6 +183,7 @@ export async function runRegistry(
       local: local.value,
       supernode: null,
       workers: null,
+      isServing: false,
     };
     const ports = await openPorts(env, parts, closers);
     if (!ports.ok) return ports;
@@ -212,8 +213,9 @@ export async function runRegistry(
       const started = await startWorkers(env, parts, server, signal);
       if (!started.ok || signal.aborted) return started;
     }
-    life.state = "ready";
-    // The supernode starts last, so that the registry does not wait for its keys and cache.
+    // The supernode starts last, so that requests to the registry do not wait for its keys and cache.
+    // Readiness does wait, because a script may then create a join token or start a preheat.
+    parts.isServing = true;
     const { listen, adminListen } = ports.value;
     const beside = role.withSupernode
       ? await startSupernode(env, { ...role, local: local.value, blobs, listen, registry }, closers)
@@ -222,6 +224,7 @@ export async function runRegistry(
     const supernode = beside.value;
     parts.supernode = supernode;
     if (supernode !== null) background.start("supernode", (until) => supernode.run(until));
+    life.state = "ready";
     const tlsUrl = certificate?.urlFor(localUrl(listen, "https"));
     reportReady(env, role, {
       listen,
@@ -306,6 +309,8 @@ interface PortDeps {
   supernode: RunningSupernode | null;
   /** Set after the records are prepared, if there is more than one worker. */
   workers: Workers | null;
+  /** False while requests to the registry get 503, because it is starting. */
+  isServing: boolean;
   /** The bound address of the registry's port. Set with the ports. */
   listen?: Address;
   /** Set with the ports. Null if TLS is off. */
@@ -382,13 +387,14 @@ function adminServer(env: NodeEnv, parts: PortDeps, address: Address): Server {
 }
 
 /** Adds the health checks to the registry's port, for probes that cannot reach the admin port. */
-function withHealth(env: NodeEnv, { life, registry, role }: PortDeps): HttpHandler {
+function withHealth(env: NodeEnv, parts: PortDeps): HttpHandler {
+  const { life, registry, role } = parts;
   const accessLog = role.config.accessLog ? createAccessLog(env) : null;
   return {
     handle(request, response, expectsContinue) {
       if (answerHealth(life, request, response)) return;
       accessLog?.(request, response);
-      if (life.state === "starting") return sendStarting(response);
+      if (!parts.isServing) return sendStarting(response);
       registry.handle(request, response, expectsContinue);
     },
     isWorking: (request) => registry.isWorking(request),

@@ -3,11 +3,13 @@
 
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { chmod, mkdtemp, open, readdir, rm, stat, writeFile } from "node:fs/promises";
+import { Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createNodeEnv } from "@sampan/env/node";
+import { freeAddress } from "@sampan/env/testing/ports";
 import { computeDigest, type Digest, mediaTypes, parseRepositoryName } from "@sampan/oci/model";
 import { bytesSource, createRemote } from "@sampan/oci/remote";
 import { buildImage, content as contentOf } from "@sampan/oci/testing";
@@ -520,6 +522,26 @@ test("a preheat policy loads a private image through the built-in supernode", as
   const { status, status_message, metrics } = await runWith("all_seed_peers");
   deepEqual([status, status_message, metrics.success_task_count], ["Success", "", 1]);
   match((await runWith("all_peers")).status_message, /^preheat instance sampan: no /);
+});
+
+test("the registry serves before its supernode has started, but is not ready", async (context) => {
+  const [listen, supernodeListen] = [await freeAddress(), await freeAddress()];
+  const statusOf = async (path: string) => (await fetch(`http://${listen}${path}`)).status;
+  const statuses = () => Promise.all(["/readyz", "/healthz", "/api/v2.0/ping"].map(statusOf));
+  let early: number[] = [];
+  const open = Server.prototype.listen;
+  async function openLate(server: Server, args: unknown[]): Promise<void> {
+    early = await statuses().finally(() => Reflect.apply(open, server, args));
+  }
+  context.mock.method(Server.prototype, "listen", function (this: Server, ...args: unknown[]) {
+    const { port } = args[0] as { port?: number };
+    if (!supernodeListen.endsWith(`:${port}`)) return Reflect.apply(open, this, args);
+    void openLate(this, args);
+    return this;
+  });
+  await start(context, { listen, supernodeListen });
+  deepEqual(early, [503, 200, 200]);
+  deepEqual(await statuses(), [200, 200, 200]);
 });
 
 test("a registry with TLS of its own is asked for rights all the same", async (context) => {
