@@ -91,6 +91,8 @@ export interface ApiReply<Body = never> {
    * holds JSON unless the headers give another type. Null sends no body.
    */
   readonly body: Body | Encoded<Body> | ApiErrors | string | Readable | null;
+  /** Fields that the audit log records beside those of the request, if the handler writes no event. */
+  readonly audited?: Readonly<Record<string, unknown>>;
 }
 
 export type ListReply<Item> = ApiReply<readonly Item[]>;

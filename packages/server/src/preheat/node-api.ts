@@ -17,7 +17,7 @@ import { formatJob } from "./job-response.ts";
 export interface Members {
   readonly supernode: Pick<
     RunningSupernode,
-    "address" | "createToken" | "isEvicted" | "nodes" | "preheat" | "status"
+    "activity" | "address" | "createToken" | "isEvicted" | "nodes" | "preheat" | "status"
   >;
   evicted(): readonly string[];
 }
@@ -68,20 +68,24 @@ function describe({ supernode, evicted, isAllowed }: NodeApiDeps): Reply {
   return { status: 200, body };
 }
 
-/** The reply has the state in effect, which follows a change within a second. */
+/**
+ * The reply has the state in effect, which follows a change within a second. It has the node's name if the
+ * node is connected, or was recently.
+ */
 async function handleEviction(
   { supernode, dataDirectory }: NodeApiDeps,
   node: string,
   method: string | undefined,
 ): Promise<Reply> {
   if (!isNodeId(node)) return failure(422, "a node ID has 32 hexadecimal digits");
+  const name = supernode.activity().nodes.find((each) => each.node === node)?.name;
   if (method === "PUT" || method === "DELETE") {
     const undo = method === "DELETE";
     const options = { dataDirectory, node, undo, isRepeatable: true, linked: async () => [] };
     const changed = await changeEviction(options);
     if (!changed.ok) return failure(500, changed.error);
   } else if (method !== "GET") return wrongMethod("GET, PUT, DELETE");
-  return { status: 200, body: { evicted: supernode.isEvicted(node) } };
+  return { status: 200, body: { evicted: supernode.isEvicted(node), name } };
 }
 
 function createJoinToken({ supernode }: NodeApiDeps, { hours }: Record<string, unknown>): Reply {

@@ -27,8 +27,10 @@ import {
   type MessageOf,
 } from "@sampan/p2p/wire";
 import {
+  type ApiEvent,
   type ApiKvStatus,
   type ApiP2pDownload,
+  type ApiP2pNode,
   type ApiP2pStatus,
   type ApiPreheatExecution,
   decodePreheatSettings,
@@ -542,6 +544,26 @@ test("the registry serves before its supernode has started, but is not ready", a
   await start(context, { listen, supernodeListen });
   deepEqual(early, [503, 200, 200]);
   deepEqual(await statuses(), [200, 200, 200]);
+});
+
+test("the audit log names a node that is evicted or readmitted", async (context) => {
+  const world = await start(context);
+  await joinWith(context, world);
+  async function call<Reply>(method: string, path: string): Promise<Reply> {
+    const options = { method, headers: { authorization: basic }, signal: context.signal };
+    const response = await fetch(new URL(`/api/v2.0${path}`, world.registry), options);
+    equal(response.status, 200);
+    return (await response.json()) as Reply;
+  }
+  const [node] = await call<ApiP2pNode[]>("GET", "/system/p2p/nodes");
+  const path = `/system/p2p/evictions/${node?.id}`;
+  for (const method of ["PUT", "DELETE"]) await call(method, path);
+  let entries: ApiEvent[] = [];
+  while (entries.length < 2) {
+    const log = await call<ApiEvent[]>("GET", "/auditlog-exts");
+    entries = log.filter(({ resource }) => resource === path);
+  }
+  for (const { changes } of entries) deepEqual(changes, [{ field: "name", new: "node" }]);
 });
 
 test("a registry with TLS of its own is asked for rights all the same", async (context) => {

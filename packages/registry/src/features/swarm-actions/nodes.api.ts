@@ -127,7 +127,8 @@ async function changeEviction(
     return failed("bad-request", "a node ID has 32 hexadecimal digits");
   const surveyed = await supernodes.survey();
   if (surveyed.some(({ access }) => access === "all")) {
-    return reply(200, await changeEverywhere(env.clock, surveyed, { node, isEvicted }));
+    const { nodeName, ...body } = await changeEverywhere(env.clock, surveyed, { node, isEvicted });
+    return { status: 200, body, audited: { name: nodeName } };
   }
   const [verb, flag] = isEvicted ? ["evict", ""] : ["readmit", "--undo "];
   const remedy = `run \`sampan swarm evict ${flag}${node}\` on a supernode's machine`;

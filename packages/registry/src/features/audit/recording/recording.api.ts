@@ -61,7 +61,7 @@ async function handleRecorded(call: RouteCall): Promise<AnyReply> {
   const mayHaveActed = reply.status < 300 && (seen.writes || !(seen.commits || isDryRun));
   // An anonymous client must not be able to fill the log.
   const isAudited = request.identity.type !== "anonymous" && route.audit !== null;
-  if (mayHaveActed && isAudited && !seen.events) await logRequest(call, source);
+  if (mayHaveActed && isAudited && !seen.events) await logRequest(call, source, reply);
   return reply;
 }
 
@@ -146,9 +146,10 @@ function requestEvent({ context, request, route }: RouteCall): OutboxEvent {
 }
 
 /** The request has already taken effect, so after a failure its entry goes to the server's log. */
-async function logRequest(call: RouteCall, source: EventSource): Promise<void> {
+async function logRequest(call: RouteCall, source: EventSource, reply: AnyReply): Promise<void> {
   const { env, store } = call.context;
-  const event = { ...requestEvent(call), source, changes: changesBetween(null, sentFields(call)) };
+  const changes = changesBetween(null, { ...sentFields(call), ...reply.audited });
+  const event = { ...requestEvent(call), source, changes };
   const error = await runTransaction<void, never>(store, async (transaction) =>
     ok(addEvents(transaction, [event])),
   ).then((logged) => (logged.ok ? null : logged.error.code), errorMessage);
