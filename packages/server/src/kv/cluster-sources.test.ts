@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createSimulatedWorld } from "@sampan/env/simulated";
+import type { StoreHealth } from "@sampan/kv/client";
 import { noFlow, noStats } from "@sampan/kv/core";
 import { createMemoryEngine } from "@sampan/kv/engine/memory";
 import type { StateReader } from "@sampan/kv/health";
@@ -68,6 +69,25 @@ test("a store is drained through PD's API, and keys can be hidden", async () => 
     }
   };
   await world.drive(run());
+});
+
+test("a store that is being drained counts as up while it responds", async () => {
+  const storeOf = (id: bigint, state: StoreHealth["state"], isReachable: boolean): StoreHealth => ({
+    ...{ id, state, address: "", version: "", labels: [], lastHeartbeatMs: null },
+    ...{ regions: 0, leaders: 0, disk: null, details: { bytes: 0, isEvicted: false, isReachable } },
+  });
+  const stores = [
+    storeOf(1n, "up", true),
+    storeOf(2n, "offline", true),
+    storeOf(3n, "offline", false),
+    storeOf(4n, "disconnected", false),
+  ];
+  const regions = { count: 0, withoutQuorum: 0, isComplete: true };
+  const { kv } = createClusterSources({
+    callApi: async () => null,
+    health: async () => ({ clusterId: 1n, members: [], regions, stores }),
+  });
+  assert.equal((await kv.read()).status.cluster?.stores_up, 2);
 });
 
 test("an older or upstream PD is unsupported, and one that is down is unavailable", async () => {

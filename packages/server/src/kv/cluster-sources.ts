@@ -121,6 +121,11 @@ function unavailable(error: unknown) {
   return err<StoreFailure>({ kind: "unavailable", message });
 }
 
+/** A store that is being drained is `offline` whether or not it runs, so its heartbeats decide. */
+function isUp({ reachable, state }: ApiKvStore): boolean {
+  return reachable ?? state === "up";
+}
+
 function sitesOf(stores: readonly ApiKvStore[]): ApiKvSite[] {
   return [...new Set(stores.map(({ site = "" }) => site))].sort().map((name) => {
     const own = stores.filter(({ site = "" }) => site === name);
@@ -129,7 +134,7 @@ function sitesOf(stores: readonly ApiKvStore[]): ApiKvSite[] {
     return {
       name,
       stores: own.map(({ id }) => id).sort((a, b) => a - b),
-      stores_up: own.filter(({ reachable, state }) => reachable ?? state === "up").length,
+      stores_up: own.filter(isUp).length,
       regions: sum("regions"),
       leaders: sum("leaders"),
       ...(own.every(({ bytes }) => bytes !== undefined) && { bytes: sum("bytes") }),
@@ -138,6 +143,7 @@ function sitesOf(stores: readonly ApiKvStore[]): ApiKvSite[] {
 }
 
 function clusterReport({ clusterId, members, regions, stores }: ClusterHealth): KvReport {
+  const listed = stores.map(apiStore);
   const cluster = {
     id: String(clusterId),
     members: members.map(({ name, urls, isLeader, isReachable }) => ({
@@ -147,13 +153,13 @@ function clusterReport({ clusterId, members, regions, stores }: ClusterHealth): 
       reachable: isReachable,
     })),
     stores: stores.length,
-    stores_up: stores.filter(({ state }) => state === "up").length,
+    stores_up: listed.filter(isUp).length,
     stores_disconnected: stores.filter(({ state }) => state === "disconnected").length,
     regions: regions.count,
     regions_without_quorum: regions.withoutQuorum,
     regions_complete: regions.isComplete,
   };
-  return { status: { cluster }, stores: stores.map(apiStore) };
+  return { status: { cluster }, stores: listed };
 }
 
 function apiStore(store: StoreHealth): ApiKvStore {
