@@ -127,7 +127,7 @@ const darkestCell = `(() => {
 async function checkCommands(page: Page, { pd }: StoreCluster): Promise<void> {
   const scan = await textOf(command(page, new RegExp(`^sampan kv scan --pd '${pd}'`)));
   const rows: { key: string }[] = JSON.parse(
-    await sampan(`${scan.slice("sampan ".length).replace("KEYSPACE", "shop")} --json`),
+    await sampan(`${scan.slice("sampan ".length)} --json`),
   );
   deepEqual(new Set(rows.map(({ key }) => key.slice(0, hotRange.length))), new Set([hotRange]));
 }

@@ -31,6 +31,8 @@ export type HeatSpan = "hour" | "day";
 export interface ReadableKey {
   text: string;
   keyspace_id?: number;
+  keyspace?: string;
+  raw?: boolean;
   table_id?: string;
   index_id?: string;
   row_id?: string;

@@ -229,7 +229,7 @@ export async function createPlacementDriver(
   const recovery = new RecoveryCoordinator(env, { ...parts, ...recovering });
   const pages = { ...parts, ...scheduling, clusterId, members, recovery, resolved, safePoints };
   const observed = { ...pages, etcdKeys: etcd.keys, gcLimit, timestampMs };
-  const activity = new Activity(env, observed);
+  const activity = new Activity(env, { ...observed, keyspaces });
   const boundRoutes = { ...createHealthRoutes(env.clock, observed), ...activity.routes };
   return {
     clusterId,

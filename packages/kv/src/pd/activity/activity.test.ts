@@ -12,7 +12,7 @@ import { createWriteBatch } from "../../engine/write-batch.ts";
 import type { HeatMapReply, MovesReply } from "../../health/activity-replies.ts";
 import type { ClusterState } from "../../health/cluster-state.ts";
 import { createPlacementDriver } from "../pd.ts";
-import { heatPrefix, readRecords, recordKey } from "../records.ts";
+import { factsKey, heatPrefix, readRecords, recordKey } from "../records.ts";
 import { page } from "../testing/page.ts";
 import { chain, region } from "../testing/pd-world.ts";
 import { columnBytesMax, HeatColumns } from "./heat-columns.ts";
@@ -255,6 +255,31 @@ test("a column of long, random keys stays within its size, and a damaged one is 
   };
   await world.drive(reload());
   assert.deepEqual([columns.get("hour", 1), columns.get("day", 0)?.samples], [null, 1]);
+});
+
+scenario("a key has the name of its keyspace, if PD knows it", 1, async (cluster) => {
+  await cluster.stop();
+  const batch = createWriteBatch();
+  batch.put("raft", factsKey, Buffer.from('{"apiVersion":"v2"}'));
+  await cluster.data.write(batch, { sync: true });
+  await cluster.start();
+  await cluster.join(1);
+  const encoded = (key: string) =>
+    Buffer.from(encodeRegionKey("memcomparable", Buffer.from(key, "latin1")));
+  const keys = [Buffer.alloc(0), encoded("r\0\0\x07a"), encoded("x\0\0\0b")];
+  for (const [at, startKey] of keys.entries()) {
+    const bounds = { startKey, endKey: keys[at + 1] ?? null };
+    await cluster.report({ ...region(at + 1, "", null, 1), ...bounds }, 10 ** (at + 1));
+  }
+  await cluster.pass(22);
+  assert.deepEqual(
+    (await heatOf(cluster)).ranges.map(({ start_key }) => start_key),
+    [
+      { text: "" },
+      { text: "a", keyspace_id: 7, raw: true },
+      { text: "b", keyspace_id: 0, keyspace: "DEFAULT" },
+    ],
+  );
 });
 
 test("keys are decoded, escaped and cut", () => {

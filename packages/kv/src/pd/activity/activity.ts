@@ -12,6 +12,7 @@ import { type HeatFigure, heatFigures } from "../../health/activity-replies.ts";
 import type { ClusterFacts } from "../cluster-facts.ts";
 import type { LogBackupDeps } from "../health/log-backups.ts";
 import type { RouteTable } from "../http/route-table.ts";
+import type { Keyspaces } from "../keyspaces.ts";
 import { historyKey } from "../records.ts";
 import { silentMs } from "../schedule/scheduler.ts";
 import { HeatColumns } from "./heat-columns.ts";
@@ -24,6 +25,7 @@ import { Traffic } from "./traffic.ts";
 export interface ActivityDeps extends LogBackupDeps, MovesDeps {
   readonly engine: Engine;
   readonly facts: ClusterFacts;
+  readonly keyspaces: Keyspaces;
 }
 
 /** A crash of the leader loses at most this much of the heat map. */
@@ -73,8 +75,8 @@ export class Activity {
         const span = choose(["hour", "day"] as const, query.get("span"));
         if (figure === undefined) return [400, `"figure" must be one of ${heatFigures.join(", ")}`];
         if (span === undefined) return [400, '"span" must be hour or day'];
-        const { facts, regions } = this.#deps;
-        const deps = { columns: this.#columns, regions, format: facts.current() };
+        const { facts, keyspaces, regions } = this.#deps;
+        const deps = { columns: this.#columns, keyspaces, regions, format: facts.current() };
         return [200, await readHeatMap(this.#env.clock, deps, { figure, span })];
       },
     };

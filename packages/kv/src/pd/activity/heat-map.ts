@@ -7,7 +7,9 @@ import {
   type HeatRange,
   type HeatSpan,
   heatFigures,
+  type ReadableKey,
 } from "../../health/activity-replies.ts";
+import type { Keyspaces } from "../keyspaces.ts";
 import { Pacer } from "../pacer.ts";
 import type { Regions } from "../regions.ts";
 import { groupRanges, joinAxes, spread, sumGroups } from "./heat.core.ts";
@@ -23,6 +25,7 @@ export interface HeatMapDeps {
   readonly columns: HeatColumns;
   readonly regions: Regions;
   readonly format: KeyFormat;
+  readonly keyspaces: Keyspaces;
 }
 
 export async function readHeatMap(
@@ -63,20 +66,23 @@ export async function readHeatMap(
   };
 }
 
-function describeRange(
-  { format, regions }: HeatMapDeps,
-  start: Buffer,
-  end: Buffer | null,
-): HeatRange {
+function describeRange(deps: HeatMapDeps, start: Buffer, end: Buffer | null): HeatRange {
+  const { regions } = deps;
   const found = regions.isBootstrapped ? regions.scan(start, end, regionIdsMax + 1) : [];
   const shown = found.slice(0, regionIdsMax);
   return {
-    start_key: readableKey(start, format),
-    end_key: readableKey(end ?? Buffer.alloc(0), format),
+    start_key: describeKey(deps, start),
+    end_key: describeKey(deps, end ?? Buffer.alloc(0)),
     region_ids: shown.map(({ id }) => id),
     more_regions: found.length > regionIdsMax,
     leader_stores: [...new Set(shown.flatMap((region) => regions.stateOf(region).leader ?? []))],
   };
+}
+
+function describeKey({ format, keyspaces }: HeatMapDeps, regionKey: Buffer): ReadableKey {
+  const key = readableKey(regionKey, format);
+  const keyspace = key.keyspace_id === undefined ? null : keyspaces.byId(key.keyspace_id);
+  return keyspace === null ? key : { ...key, keyspace: keyspace.name };
 }
 
 function hottestOf(columns: readonly number[][]): HeatMapReply["hottest"] {

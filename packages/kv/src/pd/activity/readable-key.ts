@@ -27,6 +27,7 @@ export function readableKey(regionKey: Buffer, { apiVersion, mode }: KeyFormat):
   return {
     text: escaped(own),
     ...(hasKeyspace && { keyspace_id: key.readUIntBE(1, keyspacePrefixBytes - 1) }),
+    ...(hasKeyspace && key.toString("latin1", 0, 1) === "r" && { raw: true }),
     ...tidbIds(own),
   };
 }
