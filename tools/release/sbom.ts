@@ -82,7 +82,13 @@ async function scan(tars: readonly Buffer[]): Promise<Inventory> {
   }
 }
 
-function describe(release: Release, path: string, inventory: Inventory, added: readonly Library[]) {
+/** Returns the SBOM of the file at `path`. */
+export function describe(
+  release: Release,
+  path: string,
+  inventory: Inventory,
+  added: readonly Library[],
+) {
   const { root, version } = release;
   const name = basename(path);
   const hash = sha256Of(path);
@@ -110,6 +116,8 @@ function describe(release: Release, path: string, inventory: Inventory, added: r
     metadata: { ...scanned.metadata, component },
     components,
     dependencies: dependencyGraph(name, components, added),
+    // The scanner's compositions refer to its own top component, which `component` replaces.
+    compositions: scanned.compositions.map((each: object) => ({ ...each, assemblies: [name] })),
   };
 }
 
