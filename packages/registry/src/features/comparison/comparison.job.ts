@@ -3,7 +3,6 @@
 
 import type { Env } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
-import { overriding } from "../../blobs/overriding.ts";
 import { readCopy } from "../../meta/copy.ts";
 import { readEpoch } from "../../meta/epoch.ts";
 import { type Loop, longRounds, loop, type Next } from "../../meta/loop.ts";
@@ -13,41 +12,19 @@ import { endHarmlessLoss } from "./harmless-loss.ts";
 import type { ComparisonDeps } from "./lost-rows.ts";
 import { advance, hasPurgesLeft } from "./progress.store.ts";
 import { listPurges, purgeListed } from "./purges.ts";
-import { type Comparison, comparisonLease, comparisons } from "./tables.store.ts";
+import { comparisonLease, comparisons } from "./tables.store.ts";
 
 /** Other registries have this long to add their evidence to a loss. */
 const evidenceWaitMs = 10_000;
 /** Users may push or delete again what was lost. A rebuild is followed by a start, which compares too. */
 const againMs = 3_600_000;
 const readOnlyMs = 10_000;
-const beatMs = 1_000;
 const never: Next = { waitMs: Number.POSITIVE_INFINITY };
 
 export function createComparison(env: Env, deps: ComparisonDeps): Loop {
   const { store } = deps;
   const evidenceDueMs = env.clock.monotonic() + evidenceWaitMs;
   let loggedReason: string | null = null;
-  let furthestFile = 0;
-
-  /** Shows the progress of a listing to the gates. An attempt that fails at the same file makes none. */
-  function withBeats(comparison: Comparison): ComparisonDeps {
-    const { sideFiles } = deps.blobs;
-    let files = 0;
-    let dueMs = env.clock.monotonic() + beatMs;
-    const read: typeof sideFiles.read = async (folder, name) => {
-      const bytes = await sideFiles.read(folder, name);
-      files += 1;
-      if (files <= furthestFile) return bytes;
-      furthestFile = files;
-      if (env.clock.monotonic() < dueMs) return bytes;
-      await advance(store, comparison, async (transaction) => ({
-        beat: ((await comparisons.get(transaction, null))?.beat ?? 0) + 1,
-      }));
-      dueMs = env.clock.monotonic() + beatMs;
-      return bytes;
-    };
-    return { store, blobs: { sideFiles: overriding(sideFiles, { read }) } };
-  }
 
   async function prepare(): Promise<"take" | Next> {
     const { epoch, comparison, isReadOnly } = await withSnapshot(store, readState);
@@ -64,7 +41,7 @@ export function createComparison(env: Env, deps: ComparisonDeps): Loop {
     if (comparison?.phase === "finding") {
       // The journal of a copy may be the original's.
       if (isCopy) await advance(store, comparison, async () => ({ phase: "unasked" }));
-      else await listPurges(env, withBeats(comparison), comparison, { signal, isAsked: false });
+      else await listPurges(env, deps, comparison, { signal, isAsked: false });
       return { waitMs: 0 };
     }
     if (comparison?.phase === "purging") {

@@ -54,6 +54,7 @@ import { saveTrashSettings } from "../trash/period/period.store.ts";
 import { createComparisonFeature, createPurgeGate } from "./index.ts";
 import { isStored, listHolders, purgeAgain } from "./purge.store.ts";
 import { applyLostPurges } from "./purges.ts";
+import { lostPurges } from "./tables.store.ts";
 
 const app = repository("library/app");
 const project = "library" as ProjectName;
@@ -385,34 +386,48 @@ scenario("an image stays that was pushed again before the same loss recurred", a
   assert.deepEqual(await s.has(leaked), [true]);
 });
 
-scenario("without a comparison, only the first requests wait, and repairs stay held", async (s) => {
+scenario("without a comparison, older manifests are refused for five minutes", async (s) => {
   await s.lose(() => s.purge(leaked));
   assert.deepEqual([await s.waitMs(), await s.waitMs()], [5_000, 0]);
+  const justPushed = await s.hides(good, Number.MAX_SAFE_INTEGER);
+  assert.deepEqual([await s.hides(leaked), justPushed], ["undecided", false]);
+  await s.env.clock.sleep(299_000);
+  assert.equal(await s.hides(leaked), "undecided");
+  await s.env.clock.sleep(2_000);
   assert.deepEqual([await s.hides(good), await s.mayRepair(leaked)], [false, false]);
 });
 
-for (const isStuck of [false, true]) {
-  const outcome = isStuck ? "only until it is stuck" : "until it is complete";
-  scenario(`a slow listing refuses older manifests ${outcome}`, async (s) => {
+for (const fault of ["fails", "hangs"]) {
+  scenario(`a purged image is not served while reading the journal ${fault}`, async (s) => {
     await s.lose(() => s.purge(leaked));
     const { clock } = s.env;
     const { sideFiles } = s.disk;
     const { read } = sideFiles;
-    let files = 0;
+    const untilMs = clock.monotonic() + 45_000;
     sideFiles.read = async (folder, name) => {
-      if (folder !== "journal") return read(folder, name);
-      if (isStuck && ++files > 1 && !name.includes("index")) throw new IoError("io", "unreadable");
-      await clock.sleep(4_000);
+      if (folder === "journal" && clock.monotonic() < untilMs) {
+        if (fault === "fails") throw new IoError("io", "unreadable");
+        await clock.sleep(untilMs - clock.monotonic());
+      }
       return read(folder, name);
     };
     const comparing = s.compare();
-    assert.equal(await s.waitMs(), 5_000);
-    const justPushed = await s.hides(good, Number.MAX_SAFE_INTEGER);
-    assert.deepEqual([await s.hides(leaked), justPushed], ["undecided", false]);
+    assert.deepEqual([await s.waitMs(), await s.hides(leaked)], [5_000, "undecided"]);
+    await clock.sleep(35_000);
+    assert.equal(await s.hides(leaked), "undecided");
     await comparing;
-    assert.deepEqual([await s.hides(good), await s.has(leaked)], [false, [isStuck]]);
+    assert.deepEqual([await s.hides(good), await s.has(leaked)], [false, [false]]);
   });
 }
+
+scenario("a purge that an unfinished listing has found stays refused", async (s) => {
+  await s.lose(() => s.purge(leaked));
+  const of = { repository: app, digest: leaked.digest };
+  await s.store.transact(async (it) => lostPurges.put(it, of, { deletedMs: 0, projectIds: [1] }));
+  assert.equal(await s.hides(good), "undecided");
+  await s.env.clock.sleep(hourMs);
+  assert.deepEqual([await s.hides(good), await s.hides(leaked)], [false, "undecided"]);
+});
 
 scenario("read-only mode hides a purged image, and deletes it when it ends", async (s) => {
   await s.lose(() => s.purge(leaked));

@@ -1,7 +1,7 @@
 // Keeps /v2/ requests away from images that lost commits had purged, until they are purged again. Requests
-// wait only in the first seconds, which is usually enough. After that, older manifests are refused for as
-// long as the listing makes progress, so an unreadable journal stops no pull. Once the list is complete, only
-// its manifests are hidden.
+// wait only in the first seconds, which is usually enough. After that, older manifests are refused until the
+// purges are listed, but only for some minutes, so that an unreadable journal cannot stop pulls for ever.
+// Once the list is complete, only its manifests are hidden.
 //
 // Hot path. A new epoch replaces the gate, so once it has found no purges left, it never reads again.
 
@@ -13,7 +13,7 @@ import { type Epoch, readEpoch } from "../../meta/epoch.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { hasRows } from "../../meta/table-scans.ts";
 import { hasPurgesLeft } from "./progress.store.ts";
-import { type Comparison, comparisons, lostPurges } from "./tables.store.ts";
+import { comparisons, lostPurges } from "./tables.store.ts";
 
 export interface PurgeGate {
   /** Returns null if no request has to wait. */
@@ -30,17 +30,16 @@ type Shown = Pick<ManifestStat, "digest" | "origin" | "pushedMs">;
 const pollMs = 250;
 /** It counts from the first request that waits, and is the same for all later ones. */
 const waitMsMax = 5_000;
-/** A listing without progress for this long is stuck. Another registry takes over sooner after a crash. */
-const stallMs = 20_000;
-/** Pulls resume after this time even if the listing is merely slow. */
+/** Pulls resume this long after the first refusal, whether the listing is slow, stuck or not running. */
 const refuseMsMax = 5 * 60_000;
 
 type Closed = "never" | "not-now" | "all" | "listed";
 
-export function createPurgeGate({ clock }: Env, store: Store): PurgeGate {
+export function createPurgeGate({ clock, log }: Env, store: Store): PurgeGate {
   let isOpen = false;
   let untilMs = Number.POSITIVE_INFINITY;
-  let seen: { readonly beat: number; readonly atMs: number; readonly firstMs: number } | undefined;
+  let refusesUntilMs: number | undefined;
+  let hasGivenUp = false;
   /** Concurrent requests share one read. */
   let reading: Promise<Closed> | null = null;
 
@@ -62,11 +61,13 @@ export function createPurgeGate({ clock }: Env, store: Store): PurgeGate {
     }
   }
 
-  function isListing({ beat }: Comparison): boolean {
-    if (beat === undefined) return false;
-    const nowMs = clock.monotonic();
-    if (seen?.beat !== beat) seen = { beat, atMs: nowMs, firstMs: seen?.firstMs ?? nowMs };
-    return nowMs - seen.atMs < stallMs && nowMs - seen.firstMs < refuseMsMax;
+  function isRefusing(): boolean {
+    refusesUntilMs ??= clock.monotonic() + refuseMsMax;
+    if (!hasGivenUp && clock.monotonic() >= refusesUntilMs) {
+      hasGivenUp = true;
+      log.warn("pulls resume before the lost purges are listed, so a purged image may be served");
+    }
+    return !hasGivenUp;
   }
 
   async function hides(reader: Reader, repository: RepositoryName, shown: Shown): Promise<Hidden> {
@@ -76,14 +77,14 @@ export function createPurgeGate({ clock }: Env, store: Store): PurgeGate {
       comparisons.get(reader, null),
       reader.getMany(digests.map((each) => lostPurges.key({ repository, digest: each }))),
     ]);
-    if (comparison?.phase === "finding" && isListing(comparison)) {
-      const epoch = await readEpoch(reader);
-      // An eStargz copy can be newer than the loss although its original is not.
-      const isNew = digests.length === 1 && pushedMs > (epoch.keepsBeforeMs ?? pushedMs);
-      return hasLostChanges(epoch) && !isNew && "undecided";
-    }
+    const isListed = rows.some((row) => row !== null);
+    if (comparison?.phase !== "finding") return comparison?.phase === "purging" && isListed;
     // An unfinished list still has the manifests that were pushed again.
-    return comparison?.phase === "purging" && rows.some((row) => row !== null);
+    if (isListed) return "undecided";
+    const epoch = await readEpoch(reader);
+    // An eStargz copy can be newer than the loss although its original is not.
+    const isNew = digests.length === 1 && pushedMs > (epoch.keepsBeforeMs ?? pushedMs);
+    return hasLostChanges(epoch) && !isNew && isRefusing() && "undecided";
   }
 
   return {

@@ -32,8 +32,6 @@ export interface Comparison {
   readonly after: string;
   /** The events up to this one have been searched for new pushes. */
   readonly seq: number;
-  /** Rises while a long listing gets further through the journal. */
-  readonly beat?: number;
 }
 
 /** Without it, nothing is purged again, and a loss waits for an administrator. */
