@@ -47,6 +47,8 @@ export const webhookPolicies = table({
   deletedWith: { project: removeProjectWebhooks },
 });
 
+export const damagedName = (id: number): string => `damaged-${id}`;
+
 async function disabledPolicy(
   { transaction, actor, nowMs }: Repair,
   { projectId, id }: PolicyRef,
@@ -55,7 +57,7 @@ async function disabledPolicy(
   if (project === null && projectId !== systemScope) return null;
   return {
     id,
-    name: `damaged-${id}`,
+    name: damagedName(id),
     description: "",
     enabled: false,
     createdMs: nowMs,

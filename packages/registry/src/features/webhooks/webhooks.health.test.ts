@@ -4,10 +4,11 @@ import { problemsOf } from "../../management/testing/findings.ts";
 import { stuckMs } from "../../meta/health.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { setHold } from "../../meta/testing/holds.ts";
+import { damageAndRepair } from "../../meta/testing/repair.ts";
 import { healthPath } from "../../schema/index.ts";
 import { openSite, until } from "../replication/testing/sites.ts";
 import { backlogMax } from "./delivery.core.ts";
-import { listPolicies } from "./policies.store.ts";
+import { listPolicies, webhookPolicies } from "./policies.store.ts";
 import { enqueue, readQueue } from "./queues.store.ts";
 import { startReceiver } from "./testing/receiver.ts";
 import { webhookDropped, webhookStuck } from "./webhooks.health.ts";
@@ -123,4 +124,18 @@ test("a system webhook gets a finding when it appears and clears, but none about
   deepEqual([cleared.state, cleared.since], ["cleared", finding.since]);
   await until(async () => (await withSnapshot(site.store, (at) => readQueue(at, 1))).backlog === 0);
   deepEqual([sentTo(pager).length, sentTo(broken)], [2, []]);
+});
+
+test("a damaged webhook is a finding, also after its repair, until it is entered again", async (t) => {
+  const site = await openSite(t);
+  const policy = policyOf("ci", (await startReceiver(t)).url, "PUSH_ARTIFACT");
+  const dropped = () => problemsOf(site, webhookDropped);
+  await site.api("POST", library, policy);
+  const key = webhookPolicies.key({ projectId: 1, id: 1 });
+  await site.store.transact(async (at) => at.put(key, Buffer.from("{")));
+  match(await dropped(), /^library\/damaged-1: .* not be sent later.*store check/);
+  await damageAndRepair(site.store, key, site.env.clock.now());
+  match(await dropped(), /^library\/damaged-1: .* not be sent later.*delete library damaged-1/);
+  await site.api("PUT", `${library}/1`, policy);
+  equal(await dropped(), "");
 });

@@ -7,10 +7,12 @@ import type { LogEvent } from "../../events/event.ts";
 import { type CheckDeps, stuckMs } from "../../meta/health.ts";
 import { readReasonToWait } from "../../meta/hold.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import { listIds } from "../../meta/table-scans.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
+import { projectIds } from "../projects/tables.store.ts";
 import type { Progress } from "./delivery.core.ts";
-import { listPolicies } from "./policies.store.ts";
-import type { Policy } from "./policy.core.ts";
+import { damagedName, listPolicies, webhookPolicies } from "./policies.store.ts";
+import { type Policy, systemScope } from "./policy.core.ts";
 import { findAt, type QueueRef, readProgress, readQueue, type Tail } from "./queues.store.ts";
 
 const droppedShownMs = 24 * 3_600_000;
@@ -62,10 +64,11 @@ export const webhookDropped: HealthCheck<CheckDeps> = {
   title: "A webhook lost events",
   severity: "warning",
   description:
-    "The last delivery to a target was given up, or its full queue dropped an event in the last 24 hours.",
-  remedy: "Repair the receiver, then `sampan webhook redeliver`.",
-  run: ({ env, store }) =>
-    checkQueues(store, async (reader, queue) => {
+    "The last delivery to a target was given up, its full queue dropped an event in the last 24 hours, " +
+    "or a webhook's record was damaged.",
+  remedy: "Repair the receiver, then `sampan webhook redeliver`. Create a damaged webhook again.",
+  async run({ env, store }) {
+    const dropped = await checkQueues(store, async (reader, queue) => {
       const { policy, number, tail, progress } = queue;
       const { droppedMs = 0 } = tail;
       if (droppedMs > policy.updatedMs && Math.abs(env.clock.now() - droppedMs) < droppedShownMs) {
@@ -86,8 +89,37 @@ export const webhookDropped: HealthCheck<CheckDeps> = {
           `${command("deliveries", policy, "--state failed")} lists the others.`,
         sinceMs: last.updatedMs,
       };
-    }),
+    });
+    return [...dropped, ...(await withSnapshot(store, findDamaged))];
+  },
 };
+
+/** Reports the damaged policies, and those that a repair has replaced, which alone have no target. */
+async function findDamaged(reader: Reader): Promise<Problem[]> {
+  const [refs, policies] = await Promise.all([
+    listIds(reader, webhookPolicies),
+    listPolicies(reader, null),
+  ]);
+  const readable = new Map(policies.map((each) => [each.id, each]));
+  const problems: Problem[] = [];
+  for (const { projectId, id } of refs) {
+    const stored = readable.get(id);
+    if (stored !== undefined && stored.targets.length > 0) continue;
+    const project = (await projectIds.readable.get(reader, projectId))?.name ?? null;
+    if (project === null && projectId !== systemScope) continue;
+    const policy = { project, name: damagedName(id) };
+    const remove = command("delete", policy, "--yes");
+    problems.push({
+      object: objectOf(policy),
+      page: pageOf(policy),
+      message: `Webhook ${id} had its record damaged. It misses events, which will not be sent later.`,
+      remedy:
+        (stored === undefined ? "Run `sampan store check` and the repair that it prints. " : "") +
+        `Create the webhook again, and run ${remove}. The audit log can show what its receiver missed.`,
+    });
+  }
+  return problems;
+}
 
 /**
  * Returns true if sending the event could change the finding that caused it, and so cause another event
@@ -108,11 +140,17 @@ export async function couldLoop(
 /** No project's name has a space. */
 const systemPrefix = "system webhook ";
 
-function objectOf({ project, name }: Policy): string {
+type Named = Pick<Policy, "project" | "name">;
+
+function pageOf({ project }: Named): string {
+  return `${project === null ? "/admin" : `/projects/${project}`}/webhooks`;
+}
+
+function objectOf({ project, name }: Named): string {
   return project === null ? systemPrefix + name : `${project}/${name}`;
 }
 
-function command(verb: string, { project, name }: Policy, rest: string | number): string {
+function command(verb: string, { project, name }: Named, rest: string | number): string {
   const start = project === null ? `system ${verb}` : `${verb} ${project}`;
   return `\`sampan webhook ${start} ${shellWord(name)} ${rest}\``;
 }
@@ -133,12 +171,11 @@ function checkQueues(
     if (policies.length === 0 || !(await readConfiguration(reader)).notification_enable) return [];
     const problems: Problem[] = [];
     await forEachConcurrently(policies, readTogetherMax, async (policy) => {
-      const page = `${policy.project === null ? "/admin" : `/projects/${policy.project}`}/webhooks`;
       for (const [index, { id: targetId }] of policy.targets.entries()) {
         const state = await readQueue(reader, targetId);
         const fault = await check(reader, { ...state, policy, targetId, number: index + 1 });
         if (fault === null) continue;
-        problems.push({ ...fault, object: objectOf(policy), page });
+        problems.push({ ...fault, object: objectOf(policy), page: pageOf(policy) });
         break;
       }
     });
