@@ -35,6 +35,8 @@ export interface ConversionLimits extends ExpansionLimits {
   readonly entriesMax: number;
   /** All headers of one entry, with its long names and extended attributes. */
   readonly headerBytesMax: number;
+  /** The content of all PAX and long-name headers of the layer. */
+  readonly extendedHeaderBytesMax: number;
   /** The table of contents, which is held in a temporary file. It must be under 4 GiB. */
   readonly tocBytesMax: number;
 }
@@ -44,6 +46,7 @@ const MiB = 1024 * 1024;
 export const defaultConversionLimits: ConversionLimits = {
   entriesMax: 500_000,
   headerBytesMax: MiB,
+  extendedHeaderBytesMax: 256 * MiB,
   tocBytesMax: 512 * MiB,
   expansionBytesMax: 1024 * MiB,
   expansionRatioMax: 100,

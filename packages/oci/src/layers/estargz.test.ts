@@ -271,6 +271,11 @@ test("an invalid layer fails with the cause", async () => {
     [/more than 1 files/, tar, { limits: { entriesMax: 1 } }],
     [/more than 2 files/, tarOf([tarFile("a/b/c", "")]), { limits: { entriesMax: 2 } }],
     [/over 512 bytes of headers/, tar, { limits: { headerBytesMax: 512 } }],
+    [
+      /over 17 bytes of PAX and long-name headers/,
+      tarOf(["a", "b"].map((name) => tarFile(name, "", { pax: { uid: "10" } }))),
+      { limits: { extendedHeaderBytesMax: 17 } },
+    ],
     [/contents is larger than 99/, tar, { limits: { tocBytesMax: 99 } }],
     [/more than 4096 bytes/, tarOf([tarFile("a", "", { pax: { path: "a/".repeat(3000) } })])],
     [/"a" has 1099511627776 bytes/, pax("22 size=1099511627776\n")],

@@ -16,6 +16,7 @@ import {
   uncompressedSizeAnnotation,
 } from "./conversion.ts";
 import { decompress } from "./decompress.ts";
+import { checkExtendedHeaders } from "./extended-headers.ts";
 import { GzipMembers } from "./gzip-members.ts";
 import { damaged, LayerError } from "./layer-error.ts";
 import { LayerTree } from "./layer-tree.ts";
@@ -69,9 +70,11 @@ export async function writeEstargz(
   const expandedBytesMax = limits.expansionBytesMax + limits.expansionRatioMax * layer.size;
 
   toc.append('{"version":1,"entries":[\n');
-  for (;;) {
+  for (let extendedBytes = 0; ; ) {
     const entry = await readTarEntry(input, limits.headerBytesMax);
     if (entry === null) break;
+    extendedBytes += entry.extendedBytes;
+    checkExtendedHeaders(extendedBytes, limits.extendedHeaderBytesMax);
     if (entry.size > expandedBytesMax) {
       const what = `${show(entry)} has ${entry.size} bytes`;
       throw new LayerError(`${what}, but the layer may expand to at most ${expandedBytesMax}`);

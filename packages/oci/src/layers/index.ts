@@ -25,6 +25,7 @@ export {
   rewriteIndex,
 } from "./convert-manifests.ts";
 export { decompress, type ExpansionLimits } from "./decompress.ts";
+export { guardTarStream } from "./extended-headers.ts";
 export { LayerError } from "./layer-error.ts";
 export { startWorker } from "./start-worker.ts";
 export { openTemporaryFile } from "./temporary-file.ts";

@@ -25,6 +25,8 @@ export interface TarEntry {
   readonly records: ReadonlyMap<string, string>;
   /** All headers of the entry, as they are in the archive. */
   readonly headers: readonly Buffer[];
+  /** The length of the content of its PAX and long-name headers. */
+  readonly extendedBytes: number;
 }
 
 const flagsWithoutContent = "123456g";
@@ -42,6 +44,7 @@ export async function readTarEntry(
 ): Promise<TarEntry | null> {
   const headers: Buffer[] = [];
   let headerBytes = 0;
+  let extendedBytes = 0;
   let records = noRecords;
   const long = { L: "", K: "" };
   for (;;) {
@@ -56,7 +59,7 @@ export async function readTarEntry(
       // Old archives mark a directory only by the slash at the end of its name.
       const oldFlag = name.endsWith("/") ? "5" : "0";
       const texts = { flag: flag === "\0" ? oldFlag : flag, name, linkName };
-      return entryOf(block, texts, records, headers);
+      return entryOf(block, texts, records, { headers, extendedBytes });
     }
     const size = checkedSize(numberIn(block, 124, 12));
     headerBytes += blockBytes + size + paddingBytes(size);
@@ -65,12 +68,13 @@ export async function readTarEntry(
     }
     const body = await input.read(size + paddingBytes(size));
     headers.push(body);
+    extendedBytes += size;
     if (flag === "L" || flag === "K") long[flag] = textIn(body, 0, size);
     else records = parseRecords(body.subarray(0, size));
     if (flag === "g") {
       // A global header is an entry without content, to which only its own records apply.
       const texts = { flag, name: records.get("path") || nameIn(block), linkName: "" };
-      return entryOf(block, texts, noRecords, headers);
+      return entryOf(block, texts, noRecords, { headers, extendedBytes });
     }
   }
 }
@@ -108,7 +112,7 @@ function entryOf(
   block: Buffer,
   { flag, name, linkName }: Pick<TarEntry, "flag" | "name" | "linkName">,
   records: ReadonlyMap<string, string>,
-  headers: readonly Buffer[],
+  { headers, extendedBytes }: Pick<TarEntry, "headers" | "extendedBytes">,
 ): TarEntry {
   const decimal = (key: string, syntax: RegExp, start: number, length: number): string => {
     const text = records.get(key) || String(numberIn(block, start, length));
@@ -131,6 +135,7 @@ function entryOf(
     devMinor: hasDevice ? numberIn(block, 337, 8) : 0,
     records,
     headers,
+    extendedBytes,
   };
 }
 

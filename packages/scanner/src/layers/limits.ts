@@ -5,6 +5,8 @@ import type { ExpansionLimits } from "@sampan/oci/layers";
 export interface LayerLimits extends ExpansionLimits {
   /** Tar entries of any type. */
   readonly entriesMax: number;
+  /** The content of all PAX and long-name headers. */
+  readonly extendedHeaderBytesMax: number;
   readonly packagesMax: number;
   /** The size of the index as JSON, without its path hashes. */
   readonly indexBytesMax: number;
@@ -16,6 +18,7 @@ export interface LayerLimits extends ExpansionLimits {
 
 export const defaultLayerLimits: LayerLimits = {
   entriesMax: 1_000_000,
+  extendedHeaderBytesMax: 256 * 1024 * 1024,
   packagesMax: 100_000,
   indexBytesMax: 32 * 1024 * 1024,
   expansionBytesMax: 1024 * 1024 * 1024,

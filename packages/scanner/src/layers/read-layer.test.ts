@@ -183,3 +183,16 @@ test("a global PAX header does not rename the later files", async () => {
   const layer = tarArchive([global, tarFile(statusPath, status, { pax: { uid: "1" } })]);
   assert.equal((await indexOf(Buffer.from(layer))).files[0]?.path, statusPath);
 });
+
+test("the PAX and long-name headers of a layer have one limit, repeated or not", async () => {
+  const bytes = Buffer.from("5 a=\n".repeat(20));
+  const header = (flag: string) => ({ type: "other", flag, path: "h", bytes }) as const;
+  const [first, last] = [tarFile("a", "x"), tarFile(statusPath, status)];
+  const layer = Buffer.from(
+    tarArchive([header("g"), header("L"), first, header("x"), header("x"), last]),
+  );
+  const index = (extendedHeaderBytesMax: number) =>
+    indexOf(layer, limited({ extendedHeaderBytesMax }));
+  assert.equal((await index(400)).files[0]?.path, statusPath);
+  await fails(index(399), /^the layer has over 399 bytes of PAX and long-name headers$/);
+});

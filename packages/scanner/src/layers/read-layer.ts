@@ -4,7 +4,7 @@
 import { posix } from "node:path";
 import { pipeline } from "node:stream";
 import { errorMessage } from "@sampan/env";
-import { decompress, LayerError } from "@sampan/oci/layers";
+import { decompress, guardTarStream, LayerError } from "@sampan/oci/layers";
 import { extract, type Header } from "tar-stream";
 import type {
   BuildInformation,
@@ -80,8 +80,7 @@ class LayerReader {
   async read(layer: AsyncIterable<Buffer>): Promise<LayerIndex> {
     const { limits } = this.#options;
     const archive = extract(tarOptions);
-    // Container runtimes ignore global PAX headers. tar-stream would copy one into each later PAX header.
-    Object.defineProperty(archive, "_paxGlobal", { get: () => null, set: () => {} });
+    guardTarStream(archive, limits.extendedHeaderBytesMax);
     // The pipeline reports an error through the archive.
     pipeline(decompress(layer, limits), archive, () => {});
     let entries = 0;

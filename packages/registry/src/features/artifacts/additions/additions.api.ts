@@ -168,6 +168,9 @@ async function additionIn(
   }
   const file = await charts.file(content, addition);
   if (file === null) return null;
+  if (!Buffer.isBuffer(file)) {
+    return failed("not-found", `cannot read ${addition}: the chart has over ${file.limit}`);
+  }
   const headers = { "Content-Type": `${type}; charset=utf-8` };
   return { status: 200, headers, body: file };
 }

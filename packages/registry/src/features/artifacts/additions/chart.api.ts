@@ -3,14 +3,14 @@
 import { promisify } from "node:util";
 import { gunzip } from "node:zlib";
 import { Semaphore } from "@sampan/env/async";
-import { findInTar } from "./tar.ts";
+import { type Exceeded, findInTar } from "./tar.ts";
 
 export interface ChartReader {
   /**
    * Returns the file with this lower-case name in the chart's folder, or an empty buffer if there is
    * none, as Harbor does. Returns null if the chart is damaged or too large.
    */
-  file(chart: Uint8Array, name: string): Promise<Buffer | null>;
+  file(chart: Uint8Array, name: string): Promise<Buffer | Exceeded | null>;
 }
 
 /** Guards against decompression bombs. Helm needs a packed chart to fit in a secret of 1 MiB. */
@@ -22,11 +22,12 @@ export function createChartReader(): ChartReader {
 }
 
 /** Never throws. */
-async function readFile(chart: Uint8Array, name: string): Promise<Buffer | null> {
+async function readFile(chart: Uint8Array, name: string): Promise<Buffer | Exceeded | null> {
   try {
     const archive = await promisify(gunzip)(chart, { maxOutputLength: unpackedBytesMax });
     const file = await findInTar(archive, (path) => isInFolder(path, name));
     if (file === "damaged") return null;
+    if (file !== null && !Buffer.isBuffer(file)) return file;
     // The copy lets the archive be freed.
     return Buffer.from(file ?? []);
   } catch {

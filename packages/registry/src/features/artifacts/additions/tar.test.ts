@@ -28,7 +28,7 @@ test("each file is found by its name, with its bytes", async () => {
   const archive = await archiveOf(files);
   for (const [name, text] of Object.entries(files)) {
     const found = await findInTar(archive, (each) => each === name);
-    assert.equal(found === null ? null : Buffer.from(found).toString(), text, name);
+    assert.equal(String(found), text, name);
   }
   assert.equal(await findInTar(archive, (name) => name.startsWith("app") && name.length < 4), null);
 });
@@ -42,7 +42,9 @@ test("a search in a damaged archive always ends, and returns only bytes of the a
       archive[random.int(archive.length)] = random.int(256);
     }
     const found = await findInTar(archive, (name) => name.endsWith("last"));
-    assert.ok(found === null || found === "damaged" || archive.includes(Buffer.from(found)));
+    assert.ok(
+      found === null || found === "damaged" || (Buffer.isBuffer(found) && archive.includes(found)),
+    );
   }
 });
 
@@ -62,5 +64,14 @@ test("a search ends at the limit of entries", async () => {
   const archive = Buffer.from(tarArchive(entries));
   const find = (number: number) => findInTar(archive, (name) => name === `${number}`);
   assert.equal(String(await find(tarEntriesMax)), "x");
-  assert.equal(await find(tarEntriesMax + 1), "damaged");
+  assert.deepEqual(await find(tarEntriesMax + 1), { limit: "10000 entries" });
+});
+
+test("a search ends at the limit of PAX headers", async () => {
+  const pax = { comment: "x".repeat(400_000) };
+  const archive = Buffer.from(tarArchive([..."123456"].map((name) => tarFile(name, "x", { pax }))));
+  assert.equal(String(await findInTar(archive, (name) => name === "5")), "x");
+  assert.deepEqual(await findInTar(archive, (name) => name === "6"), {
+    limit: "2 MiB of PAX and long-name headers",
+  });
 });

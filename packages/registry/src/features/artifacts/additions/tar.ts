@@ -4,32 +4,38 @@ import { buffer } from "node:stream/consumers";
 
 /** The search gives other requests no turn, so it must be short. */
 export const tarEntriesMax = 10_000;
+const extendedHeaderMiBMax = 2;
 /** Old tar programs write no format marker. tar-stream's types lack this option. */
 const tarOptions: object = { allowUnknownFormat: true };
 
+export interface Exceeded {
+  /** Completes "the archive has over". */
+  readonly limit: string;
+}
+
 /**
- * Returns the first regular file whose name `takes` accepts, or null if there is none. An archive with
- * too many entries before that file counts as damaged.
+ * Returns the first regular file whose name `takes` accepts, or null if there is none. The limits apply
+ * to the archive up to that file.
  */
 export async function findInTar(
   archive: Buffer,
   takes: (name: string) => boolean,
-): Promise<Buffer | "damaged" | null> {
+): Promise<Buffer | Exceeded | "damaged" | null> {
+  const { guardTarStream, LayerError } = await import("@sampan/oci/layers");
   const entries = (await import("tar-stream")).extract(tarOptions);
-  // Ignore global PAX headers. tar-stream would copy one for each later PAX header,
-  // so an archive of less than 1 MiB could block the process for minutes.
-  Object.defineProperty(entries, "_paxGlobal", { get: () => null, set: () => {} });
+  guardTarStream(entries, extendedHeaderMiBMax * 1024 * 1024);
   entries.end(archive);
   let count = 0;
   try {
     for await (const entry of entries) {
       count += 1;
-      if (count > tarEntriesMax) return "damaged";
+      if (count > tarEntriesMax) return { limit: `${tarEntriesMax} entries` };
       if (entry.header.type === "file" && takes(entry.header.name)) return await buffer(entry);
       entry.resume();
     }
     return null;
-  } catch {
-    return "damaged";
+  } catch (error) {
+    if (!(error instanceof LayerError)) return "damaged";
+    return { limit: `${extendedHeaderMiBMax} MiB of PAX and long-name headers` };
   }
 }

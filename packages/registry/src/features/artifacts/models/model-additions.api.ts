@@ -142,5 +142,6 @@ async function unpack(layer: Descriptor, bytes: Uint8Array): Promise<Result<Uint
   );
   if (file === "damaged") return invalid("is not a valid tar archive");
   if (file === null) return invalid(`does not contain ${name}`);
+  if (!Buffer.isBuffer(file)) return invalid(`has over ${file.limit}`);
   return ok(file);
 }
