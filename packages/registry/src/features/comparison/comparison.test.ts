@@ -260,6 +260,23 @@ for (const [where, lose] of Object.entries(namesakes)) {
   });
 }
 
+scenario(
+  "a child's purge is repeated although its project's successor used it later",
+  async (s) => {
+    const child = testImage("child");
+    await s.push(child);
+    await s.push(testIndex([child]), "index");
+    await s.lose(async () => {
+      await reuseName(s);
+      await purgeFirstProject(s);
+      await s.push(child);
+      await s.remove(child, { nowMs: s.env.clock.now() + 1_000 });
+    });
+    await s.compare();
+    assert.deepEqual(await s.has(child), [false]);
+  },
+);
+
 scenario("a purge is repeated although an earlier loss had put the image in the bin", async (s) => {
   await s.journal();
   const [goBack, goBackAgain] = [await s.copy(), await s.copy()];

@@ -115,8 +115,12 @@ class Collector {
     } else if (known === undefined || purgedMs >= (known.lastMs ?? 0)) {
       this.add({ subject, ending: { isPermanent: true, ...(endings && { endings }) } }, purgedMs);
     } else if (endings !== undefined) {
-      // What has happened since may have been in another project of the same name.
-      const history = withEndings(known.history ?? {}, { endings });
+      // What has happened since may have been in another project of the same name. In the purge's own
+      // project, it replaces an earlier deletion into the recycle bin, but not a later one.
+      const { endings: all = [], ...times } = known.history ?? {};
+      const later = all.filter(({ deletedMs }) => deletedMs > purgedMs);
+      const sincePurge = withEndings({ ...times, endings: later }, { endings });
+      const history = withEndings(sincePurge, { endings: all });
       this.objects.set(keyOf(subject), { ...known, history });
     }
   }
