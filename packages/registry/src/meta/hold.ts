@@ -83,6 +83,11 @@ export async function readReasonToWait(reader: Reader, effect: Effect): Promise<
   return reasonToWait(await readHold(reader), [effect]);
 }
 
+/** Returns when an administrator last ended a loss, or 0. Work that was held is late only from then on. */
+export async function readReleasedMs(reader: Reader): Promise<number> {
+  return (await readEpoch(reader)).settledMs ?? 0;
+}
+
 export function mayWait(effects: Effects): effects is readonly Effect[] {
   return Array.isArray(effects);
 }

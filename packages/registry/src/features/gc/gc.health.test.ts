@@ -3,6 +3,7 @@ import test from "node:test";
 import { bindChecks, runChecks } from "@sampan/env/health";
 import { createMemoryBlobs } from "../../blobs/memory.ts";
 import { setPaused } from "../../jobs/queues.ts";
+import { setHold } from "../../meta/testing/holds.ts";
 import {
   type MetaWorld,
   nowMs,
@@ -14,6 +15,7 @@ import {
 } from "../../meta/testing/meta-world.ts";
 import { createHold, deleteHold, renewHold } from "../backup/holds.store.ts";
 import { changeConfiguration } from "../configuration/configuration.store.ts";
+import { settleLoss } from "../lost-commits/decision.ts";
 import { trashUnprotected } from "../trash/space/min-age.health.ts";
 import { createCollector, garbageCollection } from "./collect.job.ts";
 import { gcChecks } from "./gc.health.ts";
@@ -66,4 +68,16 @@ test("work that is long past its grace period is a finding until the collector r
     const collector = createCollector(env, { store, blobs: createMemoryBlobs(env) }, { graceMs });
     await collector.round(new AbortController().signal);
     assert.deepEqual(await shown(meta), []);
+  }));
+
+test("work that a loss has held is late only from the end of the hold", () =>
+  withMeta({}, async (meta) => {
+    const { env, store } = meta;
+    await pushImage(store, repository("library/app"), testImage("a"));
+    await setHold(store, "loss", env.clock.now());
+    await pass(meta, graceMs + 7 * 3_600_000);
+    await settleLoss(env, { store, blobs: createMemoryBlobs(env) });
+    assert.deepEqual(await shown(meta), []);
+    await pass(meta, 7 * 3_600_000);
+    assert.deepEqual(await shown(meta), ["gc-stalled queue"]);
   }));

@@ -4,7 +4,7 @@ import { type HealthCheck, type Problem, roughDuration } from "@sampan/env/healt
 import type { Reader, Store } from "@sampan/kv/txn";
 import { listWork } from "../../content/gc/work-queue.ts";
 import { isPaused } from "../../jobs/queues.ts";
-import { readReasonToWait } from "../../meta/hold.ts";
+import { readReasonToWait, readReleasedMs } from "../../meta/hold.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { listHolds } from "../backup/holds.store.ts";
 import { millisecondsOf } from "../backup/origin.store.ts";
@@ -84,15 +84,16 @@ async function findPauses(reader: Reader): Promise<Problem[]> {
 
 async function findStall(reader: Reader, graceMs: number): Promise<Problem[]> {
   const stages = ["freed", "linked", "condemned"] as const;
-  const [pauses, held, oldest] = await Promise.all([
+  const [pauses, held, releasedMs, oldest] = await Promise.all([
     findPauses(reader),
     readReasonToWait(reader, "deletes-blobs"),
+    readReleasedMs(reader),
     Promise.all(stages.map((stage) => listWork(reader, stage, { after: null, limit: 1 }))),
   ]);
   const dueTimes = oldest
     .flat()
     .map(({ stage, startTs }) => millisecondsOf(startTs) + (stage === "freed" ? 0 : graceMs));
-  const sinceMs = Math.min(...dueTimes);
+  const sinceMs = Math.max(Math.min(...dueTimes), releasedMs);
   const overdueMs = millisecondsOf(reader.startTs) - sinceMs;
   if (pauses.length > 0 || held !== null || overdueMs < overdueMsMax) return [];
   const message = `Garbage collection is ${roughDuration(overdueMs)} behind.`;

@@ -5,7 +5,7 @@ import { type HealthCheck, type Problem, shellWord } from "@sampan/env/health";
 import type { Snapshot, Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import { type CheckDeps, checkedTogetherMax, stuckMs, withoutSecrets } from "../../meta/health.ts";
-import { readReasonToWait } from "../../meta/hold.ts";
+import { readReasonToWait, readReleasedMs } from "../../meta/hold.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { scanValues } from "../../meta/table-scans.ts";
 import { skippedText } from "./executions/execution.core.ts";
@@ -152,13 +152,15 @@ async function findBlockage(
   const sinceMs = Math.min(...[oldest, comparison].flatMap((each) => each?.sinceMs ?? []));
   if (!Number.isFinite(sinceMs) || isRecent(sinceMs, nowMs) || (await isQueuePaused(reader)))
     return null;
-  const [lease, stopped, held] = await Promise.all([
+  const [lease, stopped, held, releasedMs] = await Promise.all([
     findLease(reader, policy.id),
     whyStopped(reader, policy),
     readReasonToWait(reader, "sends-by-rule"),
+    readReleasedMs(reader),
   ]);
   // A worker leaves the changes that wait for the hold, which has its own finding.
-  const cause = stopped ?? lease?.error ?? (held ? "" : "no registry is working on the policy");
+  const wasHeld = held !== null || isRecent(releasedMs, nowMs);
+  const cause = stopped ?? lease?.error ?? (wasHeld ? "" : "no registry is working on the policy");
   if (cause === "" || (await hasCopiedRecently(reader, policy, nowMs))) return null;
   return {
     message: `Changes are waiting, and none is being replicated: ${cause}.`,
