@@ -9,7 +9,7 @@ export function repeatLine(
   { simulation, seed }: Pick<SeedResult, "simulation" | "seed">,
   commit: string,
 ): string {
-  return `npm run sim -- ${simulation} --seed ${seed}   # at commit ${commit}`;
+  return `npm run sim -- ${simulation} --seed ${seed}   # at commit ${commit}, on Node ${process.versions.node}`;
 }
 
 /** Formats one line for a seed, followed by its problems if it failed. */

@@ -1,7 +1,7 @@
 // Finds the effects that acknowledged pushes do not have yet.
 
 import { readEvents } from "@sampan/registry/events";
-import { openJournal } from "@sampan/registry/recovery/testing";
+import { openJournal, readEpoch } from "@sampan/registry/recovery/testing";
 import type { Image } from "../features/images.ts";
 import { type Installation, registryNames } from "./installation.ts";
 
@@ -10,7 +10,9 @@ const pageEvents = 500;
 export async function listMissingEffects(
   installation: Installation,
   tags: ReadonlyMap<string, Image>,
+  startedMs: ReadonlyMap<string, number>,
 ): Promise<string[]> {
+  const { loss, keepsBeforeMs = 0 } = await installation.database.read(readEpoch);
   const logged = new Set((await readPushEvents(installation)).values());
   const journal = await readJournal(installation);
   const missing: string[] = [];
@@ -24,7 +26,9 @@ export async function listMissingEffects(
     if (!journal.has(`${tag}@${digest}`) || !parts.every((part) => journal.has(part.digest))) {
       missing.push(`${tag} is not in the journal`);
     }
-    for (const name of [...registryNames, "replica"] as const) {
+    // Replication holds what was pushed before the last registry noticed a loss.
+    const isHeld = loss !== null && (startedMs.get(digest) ?? 0) <= keepsBeforeMs;
+    for (const name of [...registryNames, ...(isHeld ? [] : (["replica"] as const))]) {
       const path = await installation.client(name).fetchAll("HEAD", tag, image);
       if (path !== null) missing.push(`${tag} cannot be pulled from ${name}: ${path}`);
     }

@@ -64,7 +64,10 @@ export async function loseCommits(users: Users): Promise<void> {
   const stats = await Promise.all([...locations].map((location) => blobs.stat(location)));
   if (stats.includes(null)) users.problems.push("a blob of the lost commits was deleted");
   await installation.api("POST", "system/store/accept-loss", {});
+  if (await installation.hasFinding("replication-stuck"))
+    users.problems.push("replication is reported as stuck just after the hold has ended");
   await users.awaitFinding(finding, false);
+  await users.awaitEffects();
 }
 
 function drawRestarts({ env }: Users): readonly RegistryName[] {

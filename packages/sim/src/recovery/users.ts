@@ -17,6 +17,8 @@ export class Users {
   /** The tags that must exist, with all the effects of their pushes. */
   readonly tags = new Map<string, Image>();
   readonly #images: Images;
+  /** When the push of each digest began. */
+  readonly #startedMs = new Map<string, number>();
   /** The object that got each ID or event number. */
   readonly #owners = new Map<string, string>();
 
@@ -33,6 +35,7 @@ export class Users {
 
   async push(): Promise<Image> {
     const image = this.newImage();
+    this.#startedMs.set(image.digest, this.env.clock.now());
     await this.installation.client("any").push(image, image.name);
     this.tags.set(image.name, image);
     this.operations.add("push");
@@ -61,7 +64,7 @@ export class Users {
   }
 
   async awaitEffects(): Promise<void> {
-    await this.awaitNone(() => listMissingEffects(this.installation, this.tags));
+    await this.awaitNone(() => listMissingEffects(this.installation, this.tags, this.#startedMs));
     await this.checkEventNumbers();
   }
 

@@ -27,7 +27,7 @@ export function swarmMain(args: readonly string[], commit: string): number {
     writeFileSync(json, `${JSON.stringify({ ...result, settings, outcome }, null, 2)}\n`);
   }
   if (outcome.problems.length === 0) return 0;
-  const line = `npm run sim -- swarm ${args.join(" ")}   # at commit ${commit}`;
+  const line = `npm run sim -- swarm ${args.join(" ")}   # at commit ${commit}, on Node ${process.versions.node}`;
   console.error([...outcome.problems, `replay it with: ${line}`].join("\n"));
   return 1;
 }
