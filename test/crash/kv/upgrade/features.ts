@@ -35,6 +35,7 @@ const splitKeys = ["empty/1", "empty/2", "empty/3", "empty/4", "empty/5"];
 const rule = { group_id: "pd", id: "default", start_key: "", end_key: "", role: "voter", count: 3 };
 /** How long the mixed cluster is given to misbehave: enough to measure and merge a region. */
 const mixedMs = 4_000;
+const wakeEveryMs = 5_000;
 
 /** Returns true if an upgraded cluster enables a feature that the release lacks. */
 export function lacksFeatures(version: ReleasedVersion): boolean {
@@ -49,6 +50,16 @@ export async function makeEmptyRegions(cluster: LocalCluster, client: KvClient):
     polling,
   );
   await cluster.placed();
+}
+
+export async function whileEmptyRegionsAreAwake(
+  client: KvClient,
+  work: Promise<void>,
+): Promise<void> {
+  const ended = work.then(() => true);
+  while (!(await Promise.race([ended, sleep(wakeEveryMs, false)]))) {
+    await Promise.all(["empty/0", ...splitKeys].map((key) => client.raw.delete(key)));
+  }
 }
 
 /** `old` is the name of a node that still runs the previous release. */

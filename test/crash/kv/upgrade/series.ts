@@ -16,7 +16,13 @@ import { LocalCluster, type Release } from "../cluster.ts";
 import { openRoundClients } from "../cluster-series.ts";
 import { RetryingWriters } from "../retrying-writers.ts";
 import { inTime, type KvSeriesResult, wrongIn } from "../series.ts";
-import { checkFeaturesOff, checkFeaturesOn, lacksFeatures, makeEmptyRegions } from "./features.ts";
+import {
+  checkFeaturesOff,
+  checkFeaturesOn,
+  lacksFeatures,
+  makeEmptyRegions,
+  whileEmptyRegionsAreAwake,
+} from "./features.ts";
 import { clusterNodes } from "./nodes.ts";
 import { checkReleasedIsRefused } from "./refusals.ts";
 
@@ -88,7 +94,11 @@ async function runRound(
     const rolledBack = (seed + 3) % 4 >= 2 ? nodes.slice(0, 1) : [];
     const last = nodes.slice(-1);
     for (const node of nodes.slice(0, -1)) await inTime(node.restartAs(current));
-    for (const node of rolledBack) await inTime(node.restartAs(released));
+    for (const node of rolledBack) {
+      const restart = inTime(node.restartAs(released));
+      // A store before 0.5.0 that starts just as a region hibernates is not ready until that region wakes.
+      await (from < "0.5.0" ? whileEmptyRegionsAreAwake(client, restart) : restart);
+    }
     for (const node of [...last, ...rolledBack]) {
       await inTime(checkFeaturesOff(cluster, node.name, from));
       await inTime(node.restartAs(current));
