@@ -9,7 +9,12 @@ export function repeatLine(
   { simulation, seed }: Pick<SeedResult, "simulation" | "seed">,
   commit: string,
 ): string {
-  return `npm run sim -- ${simulation} --seed ${seed}   # at commit ${commit}, on Node ${process.versions.node}`;
+  return `npm run sim -- ${simulation} --seed ${seed}   ${replayComment(commit)}`;
+}
+
+/** The same seed makes a different run on another commit or version of Node. */
+export function replayComment(commit: string): string {
+  return `# at commit ${commit}, on Node ${process.versions.node}`;
 }
 
 /** Formats one line for a seed, followed by its problems if it failed. */

@@ -2,6 +2,7 @@
 // if an agent did not get the correct image or had too many links, and with 2 for a usage error.
 
 import { writeFileSync } from "node:fs";
+import { replayComment } from "../report.ts";
 import { parseSwarmCommand, swarmUsage } from "./options.ts";
 import type { Outcome } from "./outcome.ts";
 import { type Progress, playSwarm } from "./play.ts";
@@ -27,7 +28,7 @@ export function swarmMain(args: readonly string[], commit: string): number {
     writeFileSync(json, `${JSON.stringify({ ...result, settings, outcome }, null, 2)}\n`);
   }
   if (outcome.problems.length === 0) return 0;
-  const line = `npm run sim -- swarm ${args.join(" ")}   # at commit ${commit}, on Node ${process.versions.node}`;
+  const line = `npm run sim -- swarm ${args.join(" ")}   ${replayComment(commit)}`;
   console.error([...outcome.problems, `replay it with: ${line}`].join("\n"));
   return 1;
 }
