@@ -4,7 +4,7 @@ import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { buildArtifact, buildImage, content, randomImage, seededRandom } from "@sampan/oci/testing";
-import { readDocument } from "@sampan/state";
+import { type Document, readDocument } from "@sampan/state";
 import type { ImportReport } from "@sampan/state/harbor";
 import { expectRefusal, run, startDaemon } from "../../harness/command.ts";
 import { eventually } from "../../harness/wait.ts";
@@ -126,7 +126,12 @@ export async function importChecks(site: Site): Promise<Check[]> {
       expectComplete(await command.report("--finish").finally(() => setReadOnly(false)));
       await sampan.registry.expectImage(repository, "last", last);
       for (const login of [leaver, ci]) await expectDenied(login);
-      deepEqual(await configurationOf(sampan, prefix), await configurationOf(harbor, prefix));
+      const theirs = await configurationOf(harbor, prefix);
+      // Harbor has no such mark. The import sets it on every project but a proxy cache.
+      const projects = theirs.projects?.map((each) =>
+        each.proxy_cache === undefined ? { ...each, shared_name: true } : each,
+      );
+      deepEqual(await configurationOf(sampan, prefix), { ...theirs, projects });
     },
     async "has webhooks that get new pushes, and none of the imported ones"() {
       const seen = stub.requests.length;
@@ -204,12 +209,17 @@ async function revoke({ api }: Server, project: string, user: Login, robot: Logi
   await api.send("DELETE", `/robots/${robots.find(({ name }) => name === robot.username)?.id}`);
 }
 
-async function configurationOf(server: Server, prefix: string): Promise<unknown> {
-  const { projects, robots, replication, labels, users, schedules } = (
-    await readDocument(apiOf(server))
-  ).document;
-  const lists = [projects, robots, replication, labels, users];
-  return [schedules, ...lists.map((list) => list?.filter(({ name }) => name.startsWith(prefix)))];
+async function configurationOf(server: Server, prefix: string): Promise<Document> {
+  const { document } = await readDocument(apiOf(server));
+  const ours = ({ name }: { readonly name: string }) => name.startsWith(prefix);
+  return {
+    schedules: document.schedules,
+    projects: document.projects?.filter(ours),
+    robots: document.robots?.filter(ours),
+    replication: document.replication?.filter(ours),
+    labels: document.labels?.filter(ours),
+    users: document.users?.filter(ours),
+  };
 }
 
 /** Records the replies that import.test.ts replays. Harbor must be empty. */
