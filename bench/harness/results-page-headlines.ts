@@ -16,6 +16,15 @@ const headlines: readonly Headline[] = [
     source: ["bench-registry-harbor", "manifest GET by tag, 64 connections", "req/s", "harbor"],
   },
   {
+    title: "Registry: push of a 286 MB image",
+    source: [
+      "bench-registry-harbor",
+      "push of 286 MB in three layers, by skopeo",
+      "MB/s",
+      "harbor",
+    ],
+  },
+  {
     title: "Registry: memory when idle",
     source: ["bench-registry-memory", "idle memory after startup", "MB", "distribution"],
   },
@@ -24,28 +33,31 @@ const headlines: readonly Headline[] = [
     source: ["bench-p2p-dfget", "dfget: time until the last node finishes", "s", "Dragonfly"],
   },
   {
-    title: "P2P: hard link to a cached file of 1 GiB",
-    source: ["bench-p2p-large", "hard link: time", "s", "Dragonfly"],
+    title: "P2P: a 300 MB image to 4 nodes at 1 Gbit/s",
+    source: ["bench-p2p-image", "4 nodes: time to download", "s", "direct"],
+  },
+  {
+    title: "P2P: a 300 MB image to 4 nodes, unlimited links",
+    source: ["bench-p2p-rollout", "first pull: time", "s", "Dragonfly"],
+  },
+  {
+    title: "P2P: the nodes' CPU time, 100 MB to 16 nodes",
+    source: ["bench-p2p-dfget", "dfget: CPU, all nodes", "s", "Dragonfly"],
   },
   {
     title: "Store: read-modify-write, 3 replicas, 128 in flight",
-    source: [
-      "bench-kv-cluster-transactions",
-      "transactional read-modify-write, 128 in flight",
-      "/s",
-      "etcd",
-    ],
+    source: ["bench-kv-cluster", "transactional read-modify-write, 128 in flight", "/s", "etcd"],
   },
   {
-    title: "Store: read-modify-write, 3 replicas, 16 in flight",
-    source: [
-      "bench-kv-cluster-transactions",
-      "transactional read-modify-write, 16 in flight",
-      "CPU µs",
-      "etcd",
-    ],
+    title: "Store: median latency of a put, 3 replicas, 16 in flight",
+    source: ["bench-kv-cluster", "transactional put, 16 in flight", "ms, p50", "etcd"],
   },
 ];
+
+const peerTitles: Readonly<Record<string, string>> = { harbor: "Harbor", direct: "direct pull" };
+
+/** The names of the files that the headlines come from. */
+export const headlineRuns: readonly string[] = headlines.map(({ source: [run] }) => run);
 
 /** Returns the headline rows with their titles and bare units. `runs` is keyed by file name. */
 export function selectHeadlines(runs: ReadonlyMap<string, Run>): Compared[] {
@@ -58,7 +70,7 @@ export function selectHeadlines(runs: ReadonlyMap<string, Run>): Compared[] {
         `${run}.json has no "${work}" in ${unit} beside ${peer}; update the headlines`,
       );
     }
-    const peerName = peer === "harbor" ? "Harbor" : peer;
+    const peerName = peerTitles[peer] ?? peer;
     return { ...found, work: title, unit: unit.replace(/,.*/, ""), peerName };
   });
 }

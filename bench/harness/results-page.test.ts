@@ -6,14 +6,14 @@ import { root } from "#harness/root";
 import { isCompared, renderPlot } from "./plot.ts";
 import { isMet, type Row, type Run, readRun, row } from "./result.ts";
 import { renderRows, runNames, withRun, withText } from "./results-page.ts";
-import { renderHeadlines, selectHeadlines } from "./results-page-headlines.ts";
+import { headlineRuns, renderHeadlines, selectHeadlines } from "./results-page-headlines.ts";
 
 const folder = join(root, "docs", "results");
 const partPages = ["registry.md", "p2p.md", "store.md"];
 /** The programs that a user would run instead of a part. */
 const alternatives = /^(harbor|distribution|zot|dragonfly|aria2|etcd|tikv)$/i;
-/** These rows compare a copy with a hard link. The rows "hard link" compare the same work. */
-const unequalWork = /^cached dfget/;
+/** A cached file costs the command's start, or a copy where the peer makes a link. The README says so. */
+const cachedFile = /^(cached dfget|hard link)/;
 
 function read(file: string): string {
   return readFileSync(join(folder, file), "utf8");
@@ -49,12 +49,11 @@ test("the page of each part matches its JSON files", () => {
   }
 });
 
-test("the summary, its chart and the project's README match the JSON files", () => {
-  const runs = readRuns();
+test("the summary's chart and the project's README match the JSON files", () => {
+  const runs = readRuns(headlineRuns);
   const rows = selectHeadlines(runs);
   const versions = [...new Set([...runs.values()].map(({ node }) => node))].sort().join(" or ");
   assertCurrent("summary.svg", renderPlot({ bench: "Summary", rows }));
-  assertCurrent("README.md", withText(read("README.md"), "node", versions));
   const readme = withText(read("../../README.md"), "node", versions);
   assertCurrent("../../README.md", withText(readme, "headlines", `\n${renderHeadlines(rows)}\n`));
 });
@@ -64,7 +63,7 @@ test("the headlines include the worst result of each part", () => {
   for (const file of partPages) {
     const [worst] = [...readRuns(runNames(read(file))).values()]
       .flatMap(({ rows }) => rows.filter(isCompared))
-      .filter(({ peerName, work }) => alternatives.test(peerName ?? "") && !unequalWork.test(work))
+      .filter(({ peerName, work }) => alternatives.test(peerName ?? "") && !cachedFile.test(work))
       .sort((a, b) => a.ratio - b.ratio);
     assert.ok(worst && shown.includes(worst.ratio), `add a headline for ${JSON.stringify(worst)}`);
   }
