@@ -103,8 +103,15 @@ async function unpackTarget(folder: string, downloads: string, keyring: string):
     await fetch();
     return packages;
   };
-  const status = (await download(systemPackages)).map(({ path }) => {
-    unpack(path, join(folder, "system"));
+  const lists = join(folder, "system/var/lib/dpkg/info");
+  mkdirSync(lists, { recursive: true });
+  const status = (await download(systemPackages)).map(({ name, path }) => {
+    const files = unpack(path, join(folder, "system"));
+    // Without this list, scanners cannot tell that Debian maintains the package's npm libraries.
+    writeFileSync(
+      join(lists, `${name}.list`),
+      files.replace(/^\.\/$/m, "./.").replace(/^\.|\/$/gm, ""),
+    );
     return run("dpkg-deb", ["--field", path]).replace("\n", "\nStatus: install ok installed\n");
   });
   // Scanners find the packages of an image in this file.
@@ -117,9 +124,10 @@ async function unpackTarget(folder: string, downloads: string, keyring: string):
   symlinkSync(`../system/usr/lib/${triplet}/${rocksdbLibrary}`, join(folder, "link/librocksdb.so"));
 }
 
-function unpack(deb: string, folder: string): void {
+/** Returns the package's paths, one on each line, such as `./usr/bin/`. */
+function unpack(deb: string, folder: string): string {
   try {
-    run("dpkg-deb", ["--extract", deb, folder]);
+    return run("dpkg-deb", ["--vextract", deb, folder]);
   } catch (error) {
     // apt takes a file of the right size for complete, and would never replace a damaged one.
     if (deb.includes(downloadsSuffix)) rmSync(deb, { force: true });
