@@ -9,6 +9,7 @@ const context: Evidence = {
   sampan: [lodash],
   syft: [lodash],
   trivy: [lodash],
+  osvScanner: [],
   jars: [{ group: "org.example", artifact: "core", version: "1.0", sha1: "" }],
   contains: [],
 };

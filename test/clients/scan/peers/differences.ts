@@ -9,6 +9,7 @@ export interface Evidence {
   readonly sampan: readonly Listed[];
   readonly syft: readonly Listed[];
   readonly trivy: readonly Listed[];
+  readonly osvScanner: readonly Found[];
   readonly jars: readonly PublishedJar[];
   /** The keys of the packages that the recipe is known to install. */
   readonly contains: readonly string[];
@@ -132,6 +133,13 @@ const findingsOfPeers: readonly Rule<Found, Evidence>[] = [
 
 const packagesOfSampan: readonly Rule<Listed, Evidence>[] = [
   {
+    reason:
+      "a runtime or a jar that dpkg installed, for which the peers list only its Debian package",
+    applies: ({ type, owner }, { trivy }) =>
+      ["generic", "maven"].includes(type) &&
+      trivy.some((each) => each.type === "deb" && each.name === owner),
+  },
+  {
     reason: "the image's recipe installs it",
     applies: (entry, { contains }) => contains.includes(keyOf(entry)),
   },
@@ -156,6 +164,17 @@ const tomcatAdvisories = [
 ];
 
 const findingsOfSampan: readonly Rule<Found, Evidence>[] = [
+  {
+    reason:
+      "osv-scanner compares a version whose epoch the source package lacks with the source's fix",
+    applies: ({ type, version, ids }, { osvScanner }) =>
+      type === "deb" &&
+      osvScanner.some(
+        (each) =>
+          each.version === /^\d+:(.+)/.exec(version)?.[1] &&
+          each.ids.some((id) => ids.includes(id)),
+      ),
+  },
   {
     reason: "an advisory for the whole Tomcat distribution, which Sampan reports on catalina.jar",
     applies: (entry) =>

@@ -9,6 +9,8 @@ export interface Listed {
   readonly version: string;
   /** The file that it was found in, with no leading slash. Empty if the scanner does not say. */
   readonly path: string;
+  /** The system package that installed the file. Only Sampan says. */
+  readonly owner?: string | undefined;
 }
 
 export interface Found extends Listed {

@@ -101,6 +101,7 @@ async function scanWithAll(recipe: Recipe, bench: Bench, api: Api) {
       peers,
       context: {
         sampan: sampan.packages,
+        osvScanner: peers.osvScanner,
         syft: peers.syft,
         trivy: peers.trivy,
         jars: await readPublishedJars(recipe),

@@ -14,9 +14,11 @@ export async function readResults(api: Api, artifact: string): Promise<SampanRes
   const { vulnerabilities, warnings } = await api.waitForReport(artifact);
   const { components } = await api.waitForSbom<{ components: Component[] }>(artifact);
   return {
-    packages: components.flatMap(({ purl, properties }) =>
-      purl ? [listedOf(purl, properties?.find(({ name }) => name === "sampan:path")?.value)] : [],
-    ),
+    packages: components.flatMap(({ purl, properties }) => {
+      const property = (key: string) => properties?.find(({ name }) => name === key)?.value;
+      if (!purl) return [];
+      return { ...listedOf(purl, property("sampan:path")), owner: property("sampan:owner") };
+    }),
     findings: vulnerabilities.map((each) => ({
       type: each.package_type,
       name: each.package,
