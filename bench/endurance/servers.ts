@@ -1,6 +1,6 @@
 // Starts servers with the probe, and measures them.
 
-import { mkdirSync, readdirSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { readlink } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -17,8 +17,13 @@ export interface Server {
   readonly child: Child;
 }
 
-/** The kinds of descriptors tell a leak of connections from a compaction that is not yet due. */
-export type Sample = Usage & { readonly sockets: number; readonly sstFiles: number };
+export interface Sample extends Usage {
+  readonly sockets: number;
+  /** These are not counted as descriptors, because their number rises until the next compaction. */
+  readonly sstFiles: number;
+  /** These are not counted as RSS, because the kernel evicts and reloads a program's pages at will. */
+  readonly mappedFileBytes: number;
+}
 
 export interface Servers {
   /** A server finds the data of an earlier one with the same name. */
@@ -62,12 +67,16 @@ export async function measure({ child, data }: Server): Promise<Sample> {
   const { pid = 0 } = child.process;
   const targetOf = (name: string) => readlink(`/proc/${pid}/fd/${name}`).catch(() => "closed");
   const open = await Promise.all(readdirSync(`/proc/${pid}/fd`).map(targetOf));
+  const sstFiles = open.filter((target) => target.endsWith(".sst")).length;
+  const status = readFileSync(`/proc/${pid}/status`, "utf8");
+  const mappedFileBytes = 1024 * Number(/^RssFile:\s*(\d+)/m.exec(status)?.[1]);
   return {
     heapBytes: memory.heapUsed,
-    rssBytes: memory.rss,
-    descriptors: open.length,
+    rssBytes: memory.rss - mappedFileBytes,
+    mappedFileBytes,
+    descriptors: open.length - sstFiles,
     sockets: open.filter((target) => target.startsWith("socket:")).length,
-    sstFiles: open.filter((target) => target.endsWith(".sst")).length,
+    sstFiles,
     cpuSeconds: cpuSeconds(pid),
     // du prints the total even if it fails on a file that has just been deleted.
     storedBytes: Number.parseInt((await tryRun("du", ["-sb", data])).stdout, 10),
