@@ -45,6 +45,8 @@ check("a feed change updates the affected summaries without reading a layer", as
   const index = await world.index([affected, other]);
   await world.scan(index);
   await world.settle(index, ({ summary }) => summary?.total === 2);
+  // Otherwise the next re-match could also cover the first publication, which concerns `other`.
+  await rematched();
   const before = { affected: await recordOf(affected), other: await recordOf(other) };
 
   await world.publish("npm", [advisory(1, "ws"), advisory(2, "minimist"), advisory(3, "lodash")]);
