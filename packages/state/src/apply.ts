@@ -65,8 +65,11 @@ async function attempt(inventory: Inventory, kind: Kind, change: Change): Promis
   const key = keys.at(-1) ?? "";
   try {
     const scope = await inventory.scopeOf(kind, keys.slice(0, -1));
-    if (action === "delete") await kind.remove?.(scope, await inventory.idOf(kind, keys), key);
-    else if (action === "create" || kind.update === undefined) await kind.create(scope, after, key);
+    if (action === "delete") {
+      await kind.remove?.(scope, await inventory.idOf(kind, keys), key);
+      await inventory.forget(kind, keys);
+    } else if (action === "create" || kind.update === undefined)
+      await kind.create(scope, after, key);
     else await kind.update(scope, { id: await inventory.idOf(kind, keys), key, after, fields });
     return null;
   } catch (error) {

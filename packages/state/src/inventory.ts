@@ -84,7 +84,12 @@ export function createInventory(
     return stored.id;
   }
 
-  return { notes, objects, scopeOf, byKey, idOf };
+  /** A new object of the same name gets another id. */
+  async function forget(kind: Kind, keys: Keys): Promise<void> {
+    (await byKey(kind, keys.slice(0, -1))).delete(keys.at(-1) ?? "");
+  }
+
+  return { notes, objects, scopeOf, byKey, idOf, forget };
 }
 
 export type Inventory = ReturnType<typeof createInventory>;

@@ -2,41 +2,57 @@
 // if an existing name matches it. An empty registry has no names, so an export has the spelling
 // `[s]hop/**`, which selects the same names and is always accepted.
 
-import { literalSpelling, type PatternScope } from "@sampan/registry/checks";
+import type { PatternScope } from "@sampan/registry/checks";
 import type { Document } from "./document/document.ts";
-import { repositoryScopeOf, type Selection } from "./kinds/selection.ts";
+import {
+  literalSelection,
+  patternFields,
+  repositoryScopeOf,
+  type Selection,
+  selectionText,
+} from "./kinds/selection.ts";
 
-type Respell = (pattern: string, scope: PatternScope, place: string) => string;
+type Respell = <T extends Selection>(rule: T, scope: PatternScope, place: string) => T;
 
-export const withLiteralPatterns = (document: Document) => respelled(document, literalSpelling);
-
-/** Undoes `withLiteralPatterns` for the patterns that the server has, so that they need no change. */
-export function withStoredPatterns(current: Document, desired: Document): Document {
-  const stored = new Map<string, string>();
-  respelled(current, (pattern, scope, place) => {
-    const literal = literalSpelling(pattern, scope);
-    if (literal !== pattern) stored.set(`${place} ${literal}`, pattern);
-    return pattern;
-  });
-  if (stored.size === 0) return desired;
-  return respelled(desired, (pattern, _, place) => stored.get(`${place} ${pattern}`) ?? pattern);
+export function withLiteralPatterns(document: Document): Document {
+  // Immutability rules have no order of their own, so a copy of the registry lists them by the new spelling.
+  return respelled(document, literalSelection, (a, b) =>
+    selectionText(a) < selectionText(b) ? -1 : 1,
+  );
 }
 
-function respelled(document: Document, respell: Respell): Document {
-  function rule<T extends Selection>(value: T, scope: PatternScope, place: string): T {
-    const result = { ...value };
-    for (const name of ["repositories", "exclude_repositories", "tags", "exclude_tags"] as const) {
-      const pattern = value[name];
-      if (typeof pattern !== "string") continue;
-      result[name] = respell(
-        pattern,
-        name.endsWith("tags") ? { kind: "tag" } : scope,
-        `${place} ${name}`,
-      );
-    }
-    if (value.and) result.and = value.and.map((each) => rule(each, scope, place));
-    return result;
+/** Undoes `withLiteralPatterns` for the rules that the server has, so that they need no change. */
+export function withStoredPatterns(current: Document, desired: Document): Document {
+  // Rules that select the same names may differ in their spelling. They are paired in order.
+  const stored = new Map<string, Selection[]>();
+  const keyOf = (rule: Selection, scope: PatternScope, place: string) =>
+    `${place} ${selectionText(literalSelection(rule, scope))}`;
+  respelled(current, (rule, ...where) => {
+    const key = keyOf(rule, ...where);
+    stored.set(key, [...(stored.get(key) ?? []), rule]);
+    return rule;
+  });
+  return respelled(desired, (rule, scope, place) => {
+    const twin = stored.get(keyOf(rule, scope, place))?.shift();
+    return twin === undefined ? rule : spelledLike(rule, twin, literalSelection(twin, scope));
+  });
+}
+
+function spelledLike<T extends Selection>(rule: T, twin?: Selection, literal?: Selection): T {
+  const result = { ...rule };
+  for (const name of patternFields) {
+    if (rule[name] !== undefined && rule[name] === literal?.[name]) result[name] = twin?.[name];
   }
+  if (rule.and)
+    result.and = rule.and.map((each, at) => spelledLike(each, twin?.and?.[at], literal?.and?.[at]));
+  return result;
+}
+
+function respelled(
+  document: Document,
+  rule: Respell,
+  immutabilityOrder: (a: Selection, b: Selection) => number = () => 0,
+): Document {
   function policies<
     T extends {
       immutability?: Selection[] | undefined;
@@ -49,7 +65,9 @@ function respelled(document: Document, respell: Respell): Document {
     const { immutability, retention, preheat } = owner;
     return {
       ...owner,
-      ...(immutability && { immutability: all(immutability, "immutability") }),
+      ...(immutability && {
+        immutability: all(immutability, "immutability").sort(immutabilityOrder),
+      }),
       ...(retention?.rules && {
         retention: { ...retention, rules: all(retention.rules, "retention") },
       }),

@@ -18,6 +18,7 @@ import { user } from "./kinds/users.ts";
 import { startMirrorsAfterFilters } from "./mirror-order.ts";
 import { unseenBy } from "./partial.ts";
 import { isUnread, setMembersLast, whyDenied, whyPartlyRead } from "./rights.ts";
+import { disableScannersLast } from "./scanner-order.ts";
 
 export interface Plan {
   /** In the order in which to apply them. */
@@ -98,6 +99,7 @@ export function planChanges(server: Document, desired: Document, options: PlanOp
   if (library) deleteBeforeCreation(draft, library);
   createUsersBeforePrefix(draft);
   startMirrorsAfterFilters(draft.changes);
+  disableScannersLast(draft.changes);
   planRemovals(draft, stored, isManaged);
   checkUniqueFields(draft, slots);
   if (current.project_minimums?.metadata === undefined) setMinimumsLast(draft);

@@ -51,10 +51,35 @@ replication: [{name: base, from: hub, repositories: alpine}]`);
   for (const name of ["pilot", "library"]) await sampan(`project delete ${name} --yes`);
   await apply(`settings: {robot_name_prefix: bot-}
 projects:
-  - {name: library, proxy_cache: hub}
+  - {name: library, proxy_cache: hub, labels: [{name: base}]}
   - name: shop
     immutability: [{repositories: "{shop/**,web}", tags: rel-.*}]
     retention: {rules: [{always: true, repositories: "regex:shop/.*"}]}`);
+  await checkRoundTrip(context, sampan, endpoint);
+});
+
+test("both spellings of a pattern, a disabled scanner and odd filters are rebuilt", async (context) => {
+  const endpoint = `http://${await startEndpoint(context)}`;
+  const { sampan, url } = await start(context);
+  await pushImage(url, "library/library/api", "v1");
+  await sampan("apply -f -", /applied/, {
+    input: `scanners: [{name: old, url: "${endpoint}", enabled: false}]
+default_scanner: old
+registries: [{name: hub, url: "${endpoint}"}]
+robots:
+  - name: ci
+    projects: {library: repository:pull}
+    workload_identities: [{name: ci, issuer: "https://127.0.0.1:1", audience: a, claims: {sub: "a\\tb"}}]
+replication: [{name: out, to: hub, labels: ["a\\nb"], enabled: false}]
+projects:
+  - name: library
+    immutability:
+      - {repositories: api}
+      - {repositories: library/**, tags: v*}
+      - {repositories: "[l]ibrary/**", tags: v*}
+    retention:
+      rules: [{always: true, repositories: "[l]ibrary/**"}, {last_pushed: 3, repositories: library/**}]`,
+  });
   await checkRoundTrip(context, sampan, endpoint);
 });
 

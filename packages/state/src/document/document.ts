@@ -241,7 +241,7 @@ const workloadIdentity = object(
     ),
     issuer: trimmed(512),
     audience: trimmed(512),
-    claims: about("Each claim must match one of its patterns", mapOf(setOf(name(512), 16), 16)),
+    claims: about("Each claim must match one of its patterns", mapOf(setOf(text(512), 16), 16)),
     jwks: about("The issuer's key set as JSON text, if it cannot be discovered", keySet),
   },
   ["name", "issuer", "audience", "claims"],
@@ -290,7 +290,12 @@ const pattern = name(1024);
 const repositories = about("Only the repositories that match this pattern", pattern, "**");
 const tags = about("Only the tags that match this pattern", pattern, "**");
 const excludeTags = about("Not the tags that match this pattern", pattern);
-const labels = about("Only artifacts that have all of these labels", setOf(name(128), 32));
+/** A filter may name the labels of another registry, so it takes any text. */
+const labelFilter = setOf(
+  text(128, (given) => (given === "" ? err("must not be empty") : ok(given))),
+  32,
+);
+const labels = about("Only artifacts that have all of these labels", labelFilter);
 const onPush = flag("Run whenever an artifact is pushed");
 const more = <T>(conditions: Field<T>) =>
   about("More conditions, which must all hold too", listOf(conditions, patternsMax));
@@ -383,7 +388,7 @@ const filters = {
   tags,
   exclude_tags: excludeTags,
   labels,
-  exclude_labels: about("Not artifacts that have all of these labels", setOf(name(128), 32)),
+  exclude_labels: about("Not artifacts that have all of these labels", labelFilter),
   resource: about(
     "Only images, only AI models, or every type",
     choice<string>(["image", "model", "artifact"]),
