@@ -35,7 +35,7 @@ import {
 import { deleteArtifact } from "../artifacts/deletion/artifact-removal.store.ts";
 import { changeConfiguration } from "../configuration/configuration.store.ts";
 import { createImmutableRule, deleteImmutableRule } from "../immutability/immutable-tags.store.ts";
-import { encodeFile } from "../journal/format.ts";
+import { encodeFile, encodeRow, partName, runName } from "../journal/format.ts";
 import { listJournal, readFile } from "../journal/reader.ts";
 import { journalState } from "../journal/tables.store.ts";
 import { createJournalWriter } from "../journal/writer.job.ts";
@@ -120,7 +120,7 @@ function createScene({ env, calm }: MetaWorld) {
       await goBack();
     },
     restart: (): void => void Object.assign(scene, start()),
-    compare: (): Promise<void> => runFor(scene.loops, 60_000),
+    compare: (ms = 60_000): Promise<void> => runFor(scene.loops, ms),
     isHeld: async (): Promise<boolean> =>
       (await withSnapshot(scene.store, readEpoch)).loss !== null,
     /** Returns for each image whether its repository or the recycle bin has it. */
@@ -436,6 +436,53 @@ for (const fault of ["fails", "hangs"]) {
     assert.deepEqual([await s.hides(good), await s.has(leaked)], [false, [false]]);
   });
 }
+
+scenario("a purged image is not served during a listing of many minutes", async (s) => {
+  await s.lose(() => s.purge(leaked));
+  const { clock } = s.env;
+  const { sideFiles } = s.disk;
+  // Half of these manifests come before the purged one. The rows of the first half are from before the cut.
+  const { timeline, lastRun } =
+    (await withSnapshot(s.store, (it) => journalState.get(it, null))) ?? assert.fail();
+  const others = ["a", "z"].flatMap((first) =>
+    Array.from({ length: 10 }, (_, at) => repository(`library/${first}${at}`)),
+  );
+  const digests = Array.from({ length: 256 }, (_, at) => testImage(`${at}`).digest).sort();
+  const run = runName(timeline, lastRun + 100, s.env.random.uuid());
+  for (const [at, name] of others.entries()) {
+    const lines = digests.map((digest) =>
+      encodeRow({
+        run: name < app ? lastRun : lastRun + 100,
+        entry: {
+          type: "deletion",
+          of: { type: "manifest", repository: name, digest },
+          deletedMs: 1,
+        },
+      }),
+    );
+    await sideFiles.write("journal", partName(run, at), encodeFile(partName(run, at), lines));
+  }
+  const { read } = sideFiles;
+  sideFiles.read = async (folder, name) => {
+    if (name.startsWith(run)) await clock.sleep(60_000);
+    return read(folder, name);
+  };
+  const comparing = s.compare(25 * 60_000);
+  const seen = new Set<string>();
+  for (let minute = 0; minute < 24; minute += 1) {
+    const shown = { digest: good.digest, pushedMs: 0 };
+    const hidden = await withSnapshot(s.store, async (it) => [
+      await s.gate.hides(it, repository("library/a0"), shown),
+      await s.gate.hides(it, repository("library/z9"), shown),
+    ]);
+    seen.add(hidden.join());
+    assert.ok((await s.hides(leaked)) || !(await s.has(leaked))[0], `served in minute ${minute}`);
+    await clock.sleep(60_000);
+  }
+  await comparing;
+  assert.deepEqual([...seen], ["undecided,undecided", "false,undecided", "false,false"]);
+  assert.deepEqual(await s.has(good, leaked), [true, false]);
+});
 
 scenario("a purge that an unfinished listing has found stays refused", async (s) => {
   await s.lose(() => s.purge(leaked));

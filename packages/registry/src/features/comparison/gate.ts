@@ -1,6 +1,6 @@
 // Keeps /v2/ requests away from images that lost commits had purged, until they are purged again. Requests
-// wait only in the first seconds, which is usually enough. After that, older manifests are refused until the
-// purges are listed, but only for some minutes, so that an unreadable journal cannot stop pulls for ever.
+// wait only in the first seconds, which is usually enough. After that, an older manifest is refused until the
+// listing of the purges has passed it, or is stuck: an unreadable journal must not stop pulls for ever.
 // Once the list is complete, only its manifests are hidden.
 //
 // Hot path. A new epoch replaces the gate, so once it has found no purges left, it never reads again.
@@ -12,6 +12,7 @@ import type { ManifestStat } from "../../content/manifests/manifests.ts";
 import { type Epoch, readEpoch } from "../../meta/epoch.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { hasRows } from "../../meta/table-scans.ts";
+import { keyOf } from "../journal/entries.core.ts";
 import { hasPurgesLeft } from "./progress.store.ts";
 import { comparisons, lostPurges } from "./tables.store.ts";
 
@@ -30,16 +31,15 @@ type Shown = Pick<ManifestStat, "digest" | "origin" | "pushedMs">;
 const pollMs = 250;
 /** It counts from the first request that waits, and is the same for all later ones. */
 const waitMsMax = 5_000;
-/** Pulls resume this long after the first refusal, whether the listing is slow, stuck or not running. */
-const refuseMsMax = 5 * 60_000;
+/** Pulls resume if the listing has not moved for this long, or has not begun. */
+const stuckMs = 5 * 60_000;
 
 type Closed = "never" | "not-now" | "all" | "listed";
 
 export function createPurgeGate({ clock, log }: Env, store: Store): PurgeGate {
   let isOpen = false;
   let untilMs = Number.POSITIVE_INFINITY;
-  let refusesUntilMs: number | undefined;
-  let hasGivenUp = false;
+  let position: { readonly key: string; readonly sinceMs: number; isStuck: boolean } | undefined;
   /** Concurrent requests share one read. */
   let reading: Promise<Closed> | null = null;
 
@@ -61,13 +61,13 @@ export function createPurgeGate({ clock, log }: Env, store: Store): PurgeGate {
     }
   }
 
-  function isRefusing(): boolean {
-    refusesUntilMs ??= clock.monotonic() + refuseMsMax;
-    if (!hasGivenUp && clock.monotonic() >= refusesUntilMs) {
-      hasGivenUp = true;
+  function isMoving(key: string): boolean {
+    if (position?.key !== key) position = { key, sinceMs: clock.monotonic(), isStuck: false };
+    if (!position.isStuck && clock.monotonic() >= position.sinceMs + stuckMs) {
+      position.isStuck = true;
       log.warn("pulls resume before the lost purges are listed, so a purged image may be served");
     }
-    return !hasGivenUp;
+    return !position.isStuck;
   }
 
   async function hides(reader: Reader, repository: RepositoryName, shown: Shown): Promise<Hidden> {
@@ -81,10 +81,13 @@ export function createPurgeGate({ clock, log }: Env, store: Store): PurgeGate {
     if (comparison?.phase !== "finding") return comparison?.phase === "purging" && isListed;
     // An unfinished list still has the manifests that were pushed again.
     if (isListed) return "undecided";
+    const { after } = comparison;
+    if (digests.every((each) => keyOf({ type: "manifest", repository, digest: each }) <= after))
+      return false;
     const epoch = await readEpoch(reader);
     // An eStargz copy can be newer than the loss although its original is not.
     const isNew = digests.length === 1 && pushedMs > (epoch.keepsBeforeMs ?? pushedMs);
-    return hasLostChanges(epoch) && !isNew && isRefusing() && "undecided";
+    return hasLostChanges(epoch) && !isNew && isMoving(after) && "undecided";
   }
 
   return {

@@ -4,13 +4,7 @@ import type { Env } from "@sampan/env";
 import { projectOf } from "../../core/project-name.ts";
 import type { Epoch } from "../../meta/epoch.ts";
 import { type Read, snapshotPerRead } from "../../meta/snapshot.ts";
-import {
-  keyOf,
-  type Row,
-  type StoredEntry,
-  type Subject,
-  subjectOf,
-} from "../journal/entries.core.ts";
+import { type Row, type StoredEntry, type Subject, subjectOf } from "../journal/entries.core.ts";
 import { readEntries } from "../journal/records.store.ts";
 import { dismissLoss } from "../lost-commits/decision.ts";
 import { changedLabels, isKept } from "./difference.core.ts";
@@ -43,14 +37,14 @@ export async function endHarmlessLoss(
   if (BigInt((await readUnbrokenTs(deps, cut)) ?? -1) < BigInt(lastTs)) {
     return "a recent file of the journal is missing, or was never finished";
   }
-  for await (const page of lost.pages(comparison.after, (_, row) => row)) {
+  for await (const { rows, lastKey } of lost.pages(comparison.after, (_, row) => row)) {
     signal.throwIfAborted();
-    const missed = await findMissed(snapshotPerRead(store), page, cut);
+    if (rows.length === 0) continue;
+    const missed = await findMissed(snapshotPerRead(store), rows, cut);
     // A key that has been passed is not read again, so the rows of a lost file must not be passed.
     if (lost.hasFaults()) break;
     if (missed !== undefined) return `the store lacks a change of ${nameOf(missed)}`;
-    const last = page.at(-1);
-    if (last) await advance(store, comparison, async () => ({ after: keyOf(last.entry) }));
+    await advance(store, comparison, async () => ({ after: lastKey }));
   }
   if (lost.hasFaults()) return "a file of the journal is lost";
   let hasEnded = false;

@@ -31,7 +31,18 @@ export interface LostRows {
     after: string,
     combine: (earlier: Row, later: Row) => Row,
     keep?: (row: Row, branch: string) => boolean,
-  ): AsyncGenerator<Row[]>;
+  ): AsyncGenerator<LostPage>;
+}
+
+export interface LostPage {
+  /** May be empty, so that a long stretch of other rows also shows as progress. */
+  readonly rows: readonly Row[];
+  /** No later page has a row up to this key. */
+  readonly lastKey: string;
+}
+
+interface ReadRow extends Row {
+  readonly isIgnored?: boolean;
 }
 
 const pageRows = 256;
@@ -45,15 +56,24 @@ export async function openLostRows({ store, blobs }: ComparisonDeps, cut: Cut): 
     branches,
     hasFaults: () => journal.faults().length > 0,
     async *pages(after, combine, keep = () => true) {
-      const streams = branches.map(async function* ({ name, rows }) {
-        for await (const row of rows(name === cut.branch ? cut.run : 0))
-          if (keep(row, name)) yield row;
+      const streams = branches.map(async function* ({ name, rows }): AsyncGenerator<ReadRow> {
+        const afterRun = name === cut.branch ? cut.run : 0;
+        for await (const row of rows(afterRun))
+          yield row.run > afterRun && keep(row, name) ? row : { ...row, isIgnored: true };
       });
-      const page: Row[] = [];
-      for await (const row of merge(streams, combine)) {
-        if (keyOf(row.entry) > after && page.push(row) === pageRows) yield page.splice(0);
+      const merged: AsyncGenerator<ReadRow> = merge(streams, (a: ReadRow, b: ReadRow) =>
+        a.isIgnored ? b : b.isIgnored ? a : combine(a, b),
+      );
+      const rows: Row[] = [];
+      let [count, lastKey] = [0, after];
+      for await (const row of merged) {
+        const key = keyOf(row.entry);
+        if (key <= after) continue;
+        lastKey = key;
+        if (!row.isIgnored) rows.push(row);
+        if (++count % pageRows === 0) yield { rows: rows.splice(0), lastKey };
       }
-      if (page.length > 0) yield page;
+      if (rows.length > 0) yield { rows, lastKey };
     },
   };
 }

@@ -11,7 +11,7 @@ import { readable } from "../../meta/record-bytes.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
 import { snapshotPerRead, withSnapshot } from "../../meta/snapshot.ts";
 import { hasRows } from "../../meta/table-scans.ts";
-import { hasPurge, keyOf, type Row, type StoredEntry } from "../journal/entries.core.ts";
+import { hasPurge, type Row, type StoredEntry } from "../journal/entries.core.ts";
 import { installationOf } from "../journal/format.ts";
 import { type ComparisonDeps, openLostRows } from "./lost-rows.ts";
 import { advance, hasPurgesLeft } from "./progress.store.ts";
@@ -22,6 +22,8 @@ import { type Comparison, type Cut, comparisons, lostPurges } from "./tables.sto
 
 const purgesTogether = 32;
 const eventsTogether = 256;
+/** The gates of all registries follow the listing's position. */
+const progressEveryMs = 1_000;
 
 /**
  * For a rebuild, which an administrator has asked for, so it trusts the whole journal. Returns the number
@@ -85,11 +87,12 @@ export async function listPurges(
   // The branch of another store may be that of a staging copy, whose purges mean nothing here.
   const isTrusted = (row: Row, branch: string) =>
     isAsked || !isPurged(row) || installationOf(branch) === installationOf(cut.branch);
-  for await (const page of lost.pages(comparison.after, withEarlier, isTrusted)) {
+  let dueMs = env.clock.monotonic() + progressEveryMs;
+  for await (const { rows, lastKey } of lost.pages(comparison.after, withEarlier, isTrusted)) {
     signal.throwIfAborted();
-    const purged = page.filter(isPurged);
-    const last = purged.at(-1);
-    if (last === undefined) continue;
+    const purged = rows.filter(isPurged);
+    if (purged.length === 0 && env.clock.monotonic() < dueMs) continue;
+    dueMs = env.clock.monotonic() + progressEveryMs;
     const found = await withSnapshot(deps.store, (reader) =>
       Promise.all(purged.map((row) => findPurge(reader, row, cut))),
     );
@@ -97,7 +100,7 @@ export async function listPurges(
       for (const each of found) {
         if (each !== null) lostPurges.put(transaction, each.of, each.purge);
       }
-      return { after: keyOf(last.entry) };
+      return { after: lastKey };
     });
   }
   if (lost.hasFaults())

@@ -226,6 +226,7 @@ scenario(
     async function rulesAfter(run: number | undefined) {
       const [branch = assert.fail()] = (await openJournal(scene.blobs.sideFiles)).branches;
       return (await collect(branch.rows(run)))
+        .filter((row) => row.run > (run ?? 0))
         .map(({ entry }) => entry)
         .filter(({ type }) => type === "rule");
     }

@@ -34,8 +34,8 @@ export interface JournalBranch {
   /** The branch has every change up to this timestamp of the store. Null if none is known. */
   readonly coveredTs: string | null;
   /**
-   * Yields the newest row of each object that a run after `afterRun` has described. A fill describes
-   * every object that exists.
+   * Yields the newest row of each object in the runs after `afterRun`. A fill describes every object that
+   * exists, and a merged run also has the older rows of the runs that it replaces.
    */
   rows(afterRun?: number): AsyncGenerator<Row>;
 }
@@ -133,7 +133,7 @@ async function openForReading(
     for await (const row of readParts({ sideFiles, onFault }, wanted)) {
       // If a part is lost, an object's absence from the fill does not show that it was deleted.
       const current = isWhole ? afterFill(row, fill) : row;
-      if (current !== null && current.run > afterRun) yield current;
+      if (current !== null) yield current;
     }
   }
 
