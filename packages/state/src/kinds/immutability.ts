@@ -11,8 +11,6 @@ import { collection, type Kind, projectParams, type Scope, type Stored } from ".
 import { project } from "./projects.ts";
 import {
   hasOnlyPatterns,
-  literalSelection,
-  repositoryScopeOf,
   selectionOf,
   selectionProblem,
   selectionText,
@@ -46,8 +44,6 @@ export function decodeImmutability(
   scope: Scope,
   rules: readonly ApiImmutableRule[],
 ): Stored<ImmutabilityRule>[] {
-  const patternScope = repositoryScopeOf(scope.project ?? "library");
-  const seen = new Set<string>();
   // Of two rules with the same patterns, the first is exported, so that must be the enabled one.
   return rules
     .toSorted((a, b) => Number(a.disabled ?? false) - Number(b.disabled ?? false))
@@ -62,12 +58,6 @@ export function decodeImmutability(
         repositories: repositories.slice(0, 1),
         tags: tags.slice(0, 1),
       });
-      const literal = selectionText(literalSelection(selection, patternScope));
-      if (seen.has(literal)) {
-        scope.note(selectionText(selection), "it exists twice, and only the first is kept");
-        return [];
-      }
-      seen.add(literal);
       if (repositories.length + tags.length > 2)
         scope.note(
           selectionText(selection),

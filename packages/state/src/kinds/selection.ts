@@ -1,11 +1,6 @@
 // The patterns by which rules and policies select repositories and tags.
 
-import {
-  isInDoubt,
-  literalSpelling,
-  type PatternScope,
-  patternProblem,
-} from "@sampan/registry/checks";
+import { isInDoubt, type PatternScope, patternProblem } from "@sampan/registry/checks";
 import type { ApiRetentionRule, RetentionSelection } from "@sampan/registry/schema";
 import type { ImmutabilityRule } from "../document/document.ts";
 import type { Planning } from "./kind.ts";
@@ -57,25 +52,6 @@ export function selectionText(selection: Selection): string {
       list.map(({ pattern, excludes }) => (excludes ? `!${pattern}` : pattern)).join("&"),
     )
     .join(":");
-}
-
-export const patternFields = [
-  "repositories",
-  "exclude_repositories",
-  "tags",
-  "exclude_tags",
-] as const;
-
-/** Selects the same names, in a spelling that a registry accepts even if it has no images. */
-export function literalSelection<T extends Selection>(rule: T, scope: PatternScope): T {
-  const result = { ...rule };
-  for (const name of patternFields) {
-    const pattern = rule[name];
-    if (typeof pattern === "string")
-      result[name] = literalSpelling(pattern, name.endsWith("tags") ? { kind: "tag" } : scope);
-  }
-  if (rule.and) result.and = rule.and.map((each) => literalSelection(each, scope));
-  return result;
 }
 
 /** Harbor stores any selector. Returns true if the rule has only patterns for repositories and tags. */

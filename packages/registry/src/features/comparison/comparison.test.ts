@@ -437,51 +437,72 @@ for (const fault of ["fails", "hangs"]) {
   });
 }
 
-scenario("a purged image is not served during a listing of many minutes", async (s) => {
+/**
+ * Adds 20 files to the journal, which take a minute each. The purged manifest comes after the first half,
+ * whose rows are from before the cut. Returns what the gate does in each minute with the first repository,
+ * the purged manifest and the last repository, without repetitions.
+ */
+async function listSlowly(s: Scene, fails: (file: number) => boolean): Promise<string[]> {
   await s.lose(() => s.purge(leaked));
-  const { clock } = s.env;
+  const { clock, random } = s.env;
   const { sideFiles } = s.disk;
-  // Half of these manifests come before the purged one. The rows of the first half are from before the cut.
   const { timeline, lastRun } =
     (await withSnapshot(s.store, (it) => journalState.get(it, null))) ?? assert.fail();
   const others = ["a", "z"].flatMap((first) =>
     Array.from({ length: 10 }, (_, at) => repository(`library/${first}${at}`)),
   );
   const digests = Array.from({ length: 256 }, (_, at) => testImage(`${at}`).digest).sort();
-  const run = runName(timeline, lastRun + 100, s.env.random.uuid());
+  const run = runName(timeline, lastRun + 100, random.uuid());
+  const files = others.map((_, at) => partName(run, at));
   for (const [at, name] of others.entries()) {
-    const lines = digests.map((digest) =>
-      encodeRow({
-        run: name < app ? lastRun : lastRun + 100,
-        entry: {
-          type: "deletion",
-          of: { type: "manifest", repository: name, digest },
-          deletedMs: 1,
-        },
-      }),
-    );
+    const lines = digests.map((digest) => {
+      const of = { type: "manifest", repository: name, digest } as const;
+      const entry = { type: "deletion", of, deletedMs: 1 } as const;
+      return encodeRow({ run: name < app ? lastRun : lastRun + 100, entry });
+    });
     await sideFiles.write("journal", partName(run, at), encodeFile(partName(run, at), lines));
   }
   const { read } = sideFiles;
   sideFiles.read = async (folder, name) => {
-    if (name.startsWith(run)) await clock.sleep(60_000);
+    if (files.includes(name)) await clock.sleep(60_000);
+    if (fails(files.indexOf(name))) throw new IoError("io", "unreadable");
     return read(folder, name);
   };
-  const comparing = s.compare(25 * 60_000);
-  const seen = new Set<string>();
-  for (let minute = 0; minute < 24; minute += 1) {
-    const shown = { digest: good.digest, pushedMs: 0 };
-    const hidden = await withSnapshot(s.store, async (it) => [
+  const comparing = s.compare(hourMs);
+  const shown = { digest: good.digest, pushedMs: 0 };
+  const seen: string[] = [];
+  for (let minute = 0; minute < 59; minute += 1) {
+    const [first, last] = await withSnapshot(s.store, async (it) => [
       await s.gate.hides(it, repository("library/a0"), shown),
       await s.gate.hides(it, repository("library/z9"), shown),
     ]);
-    seen.add(hidden.join());
-    assert.ok((await s.hides(leaked)) || !(await s.has(leaked))[0], `served in minute ${minute}`);
+    const isServed = !(await s.hides(leaked)) && (await s.has(leaked))[0];
+    const state = `${first} ${isServed ? "served" : "hidden"} ${last}`;
+    if (seen.at(-1) !== state) seen.push(state);
     await clock.sleep(60_000);
   }
   await comparing;
-  assert.deepEqual([...seen], ["undecided,undecided", "false,undecided", "false,false"]);
-  assert.deepEqual(await s.has(good, leaked), [true, false]);
+  return seen;
+}
+
+for (const failures of [0, 1]) {
+  scenario(
+    `a purged image is not served during a long listing with ${failures} retries`,
+    async (s) => {
+      let left = failures;
+      assert.deepEqual(await listSlowly(s, (file) => file === 8 && left-- > 0), [
+        "undecided hidden undecided",
+        "false hidden undecided",
+        "false hidden false",
+      ]);
+    },
+  );
+}
+
+scenario("pulls resume if a long listing always fails at the same file", async (s) => {
+  const seen = await listSlowly(s, (file) => file === 12);
+  assert.deepEqual(seen.slice(1), ["false hidden undecided", "false hidden false"]);
+  assert.deepEqual(await s.has(leaked), [true]);
 });
 
 scenario("a purge that an unfinished listing has found stays refused", async (s) => {

@@ -81,13 +81,13 @@ export function createPurgeGate({ clock, log }: Env, store: Store): PurgeGate {
     if (comparison?.phase !== "finding") return comparison?.phase === "purging" && isListed;
     // An unfinished list still has the manifests that were pushed again.
     if (isListed) return "undecided";
-    const { after } = comparison;
+    const { after, reread = "" } = comparison;
     if (digests.every((each) => keyOf({ type: "manifest", repository, digest: each }) <= after))
       return false;
     const epoch = await readEpoch(reader);
     // An eStargz copy can be newer than the loss although its original is not.
     const isNew = digests.length === 1 && pushedMs > (epoch.keepsBeforeMs ?? pushedMs);
-    return hasLostChanges(epoch) && !isNew && isMoving(after) && "undecided";
+    return hasLostChanges(epoch) && !isNew && isMoving(after + reread) && "undecided";
   }
 
   return {

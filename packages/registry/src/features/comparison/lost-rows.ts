@@ -35,7 +35,7 @@ export interface LostRows {
 }
 
 export interface LostPage {
-  /** May be empty, so that a long stretch of other rows also shows as progress. */
+  /** May be empty, so that a long stretch of other rows, also before `after`, shows as progress. */
   readonly rows: readonly Row[];
   /** No later page has a row up to this key. */
   readonly lastKey: string;
@@ -67,10 +67,8 @@ export async function openLostRows({ store, blobs }: ComparisonDeps, cut: Cut): 
       const rows: Row[] = [];
       let [count, lastKey] = [0, after];
       for await (const row of merged) {
-        const key = keyOf(row.entry);
-        if (key <= after) continue;
-        lastKey = key;
-        if (!row.isIgnored) rows.push(row);
+        lastKey = keyOf(row.entry);
+        if (!row.isIgnored && lastKey > after) rows.push(row);
         if (++count % pageRows === 0) yield { rows: rows.splice(0), lastKey };
       }
       if (rows.length > 0) yield { rows, lastKey };

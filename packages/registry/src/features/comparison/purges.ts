@@ -93,6 +93,11 @@ export async function listPurges(
     const purged = rows.filter(isPurged);
     if (purged.length === 0 && env.clock.monotonic() < dueMs) continue;
     dueMs = env.clock.monotonic() + progressEveryMs;
+    if (lastKey <= comparison.after) {
+      if (lastKey > (comparison.reread ?? ""))
+        await advance(deps.store, comparison, async () => ({ reread: lastKey }));
+      continue;
+    }
     const found = await withSnapshot(deps.store, (reader) =>
       Promise.all(purged.map((row) => findPurge(reader, row, cut))),
     );
@@ -100,7 +105,7 @@ export async function listPurges(
       for (const each of found) {
         if (each !== null) lostPurges.put(transaction, each.of, each.purge);
       }
-      return { after: lastKey };
+      return { after: lastKey, reread: undefined };
     });
   }
   if (lost.hasFaults())
