@@ -14,6 +14,9 @@ export interface Run {
   readonly samples: Record<string, (Sample & { readonly atSeconds: number })[]>;
 }
 
+/** They rise and fall with compactions. Far more show a leaked iterator or a stalled compaction. */
+const sstFilesMax = 50;
+
 const labels = {
   heapBytes: "heap",
   rssBytes: "RSS",
@@ -50,6 +53,11 @@ export function conclude(run: Run, file: string): boolean {
       name,
       `${labels[measure].padEnd(11)} ${change} ${growthPercent.toFixed(1).padStart(7)}%`,
     );
+  }
+  console.log("\nOpen table files, at most:");
+  for (const [name, series] of Object.entries(run.samples)) {
+    const most = Math.max(...series.map(({ sstFiles }) => sstFiles));
+    if (most > 0) print(most <= sstFilesMax, name, String(most));
   }
   console.log("\nLoad:");
   for (const tally of run.load) {
