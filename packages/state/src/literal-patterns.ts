@@ -1,41 +1,89 @@
 // A registry accepts a pattern that looks like a mistake, such as `shop/**` in the project shop, only
 // if an existing name matches it. An empty registry has no names, so an export has the spelling
-// `[s]hop/**`, which selects the same names and is always accepted.
+// `[s]hop/**`, which selects the same names and is always accepted. Two rules that differ only in that
+// spelling are twins.
 
-import type { PatternScope } from "@sampan/registry/checks";
+import { literalSpelling, type PatternScope } from "@sampan/registry/checks";
 import type { Document } from "./document/document.ts";
-import {
-  literalSelection,
-  patternFields,
-  repositoryScopeOf,
-  type Selection,
-  selectionText,
-} from "./kinds/selection.ts";
+import { repositoryScopeOf, type Selection, selectionText } from "./kinds/selection.ts";
 
-type Respell = <T extends Selection>(rule: T, scope: PatternScope, place: string) => T;
+type Rule = Selection & { enabled?: boolean | undefined };
+
+interface List {
+  readonly scope: PatternScope;
+  /** Identifies the list in the document. */
+  readonly place: string;
+  /** The patterns identify such a rule, and its position means nothing. */
+  readonly isImmutability: boolean;
+}
+
+const patternFields = ["repositories", "exclude_repositories", "tags", "exclude_tags"] as const;
 
 export function withLiteralPatterns(document: Document): Document {
-  // Immutability rules have no order of their own, so a copy of the registry lists them by the new spelling.
-  return respelled(document, literalSelection, (a, b) =>
-    selectionText(a) < selectionText(b) ? -1 : 1,
-  );
+  return withRules(document, (rules, { scope, isImmutability }) => {
+    const literal = rules.map((rule) => literalRule(rule, scope));
+    if (!isImmutability) return literal;
+    // Twins become one rule, which is enabled if either is.
+    const byText = new Map(
+      enabledFirst(literal)
+        .reverse()
+        .map((rule) => [selectionText(rule), rule]),
+    );
+    return [...byText].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, rule]) => rule);
+  });
 }
 
 /** Undoes `withLiteralPatterns` for the rules that the server has, so that they need no change. */
 export function withStoredPatterns(current: Document, desired: Document): Document {
-  // Rules that select the same names may differ in their spelling. They are paired in order.
-  const stored = new Map<string, Selection[]>();
-  const keyOf = (rule: Selection, scope: PatternScope, place: string) =>
-    `${place} ${selectionText(literalSelection(rule, scope))}`;
-  respelled(current, (rule, ...where) => {
-    const key = keyOf(rule, ...where);
-    stored.set(key, [...(stored.get(key) ?? []), rule]);
-    return rule;
+  const stored = new Map<string, readonly Rule[]>();
+  withRules(current, (rules, { place, isImmutability }) => {
+    stored.set(place, isImmutability ? enabledFirst(rules) : rules);
+    return rules;
   });
-  return respelled(desired, (rule, scope, place) => {
-    const twin = stored.get(keyOf(rule, scope, place))?.shift();
-    return twin === undefined ? rule : spelledLike(rule, twin, literalSelection(twin, scope));
+  return withRules(desired, (rules, list) => asStored(rules, stored.get(list.place) ?? [], list));
+}
+
+function asStored<T extends Rule>(rules: T[], stored: readonly Rule[], list: List): T[] {
+  const literalText = (rule: Rule) => selectionText(literalRule(rule, list.scope));
+  const left = [...stored];
+  function take(matches: (twin: Rule) => boolean): Rule | undefined {
+    const index = left.findIndex(matches);
+    return index < 0 ? undefined : left.splice(index, 1)[0];
+  }
+  // A rule in a doubtful spelling can only mean the stored rule that has this spelling.
+  const isSettled = rules.map((rule) => {
+    const text = selectionText(rule);
+    return text !== literalText(rule) && !!take((each) => selectionText(each) === text);
   });
+  const paired = rules.map((rule, at) => {
+    const text = literalText(rule);
+    const twin = isSettled[at] ? undefined : take((each) => literalText(each) === text);
+    return twin === undefined ? rule : spelledLike(rule, twin, literalRule(twin, list.scope));
+  });
+  if (!list.isImmutability) return paired;
+  // The twin that an export has left out stays, unless it protects more than the document does.
+  const kept = left.filter((twin) =>
+    rules.some(
+      (rule) =>
+        selectionText(rule) === literalText(twin) &&
+        (rule.enabled !== false || twin.enabled === false),
+    ),
+  );
+  return [...paired, ...(kept as T[])];
+}
+
+const enabledFirst = <T extends Rule>(rules: readonly T[]): T[] =>
+  rules.toSorted((a, b) => Number(a.enabled === false) - Number(b.enabled === false));
+
+function literalRule<T extends Selection>(rule: T, scope: PatternScope): T {
+  const result = { ...rule };
+  for (const name of patternFields) {
+    const pattern = rule[name];
+    if (typeof pattern === "string")
+      result[name] = literalSpelling(pattern, name.endsWith("tags") ? { kind: "tag" } : scope);
+  }
+  if (rule.and) result.and = rule.and.map((each) => literalRule(each, scope));
+  return result;
 }
 
 function spelledLike<T extends Selection>(rule: T, twin?: Selection, literal?: Selection): T {
@@ -48,30 +96,33 @@ function spelledLike<T extends Selection>(rule: T, twin?: Selection, literal?: S
   return result;
 }
 
-function respelled(
+function withRules(
   document: Document,
-  rule: Respell,
-  immutabilityOrder: (a: Selection, b: Selection) => number = () => 0,
+  change: <T extends Rule>(rules: T[], list: List) => T[],
 ): Document {
   function policies<
     T extends {
-      immutability?: Selection[] | undefined;
-      retention?: { rules?: Selection[] | undefined } | undefined;
-      preheat?: Selection[] | undefined;
+      immutability?: Rule[] | undefined;
+      retention?: { rules?: Rule[] | undefined } | undefined;
+      preheat?: (Rule & { name: string })[] | undefined;
     },
   >(owner: T, project: string, place: string): T {
-    const all = (rules: Selection[], list: string) =>
-      rules.map((each) => rule(each, { kind: "repository", project }, `${place} ${list}`));
+    const all = (rules: Rule[], name: string) =>
+      change(rules, {
+        scope: { kind: "repository", project },
+        place: `${place} ${name}`,
+        isImmutability: name === "immutability",
+      });
     const { immutability, retention, preheat } = owner;
     return {
       ...owner,
-      ...(immutability && {
-        immutability: all(immutability, "immutability").sort(immutabilityOrder),
-      }),
+      ...(immutability && { immutability: all(immutability, "immutability") }),
       ...(retention?.rules && {
         retention: { ...retention, rules: all(retention.rules, "retention") },
       }),
-      ...(preheat && { preheat: all(preheat, "preheat") }),
+      ...(preheat && {
+        preheat: preheat.flatMap((policy) => all([policy], `preheat ${policy.name}`)),
+      }),
     };
   }
   const {
@@ -86,8 +137,12 @@ function respelled(
     ...(minimums && { project_minimums: policies(minimums, "library", "/minimums") }),
     ...(projects && { projects: projects.map((each) => policies(each, each.name, each.name)) }),
     ...(replication && {
-      replication: replication.map((each) =>
-        rule(each, repositoryScopeOf(undefined, each.from), `/replication ${each.name}`),
+      replication: replication.flatMap((each) =>
+        change([each], {
+          scope: repositoryScopeOf(undefined, each.from),
+          place: `/replication ${each.name}`,
+          isImmutability: false,
+        }),
       ),
     }),
   };

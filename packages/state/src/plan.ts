@@ -210,6 +210,10 @@ function planningOf(
     facts: options.facts ?? { caller: null, projectsWithImages: [] },
     hasImages: (name?: string) => (name === undefined ? withImages.size > 0 : withImages.has(name)),
     hasProject: (name: string) => stored.has(subjectOf(project, [name])),
+    staysDisabled: (other: Kind, key: string) =>
+      [stored.get(subjectOf(other, [key]))?.value, values.get(subjectOf(other, [key]))].every(
+        (value) => valueAt(value, ["enabled"]) === false,
+      ),
     prune: options.prune === true && !isUnseen(entry),
     isNewRegistry,
   };

@@ -5,6 +5,8 @@ import type { Scanner } from "./document/document.ts";
 import { omit } from "./entries.ts";
 import { defaultScanner, projectScanner, scanner } from "./kinds/scanners.ts";
 
+const notice = "it is enabled until a later change, because a disabled scanner cannot be chosen";
+
 const isDisabled = (value: unknown): boolean => (value as Scanner | undefined)?.enabled === false;
 
 export function disableScannersLast(changes: Change[]): void {
@@ -24,7 +26,7 @@ export function disableScannersLast(changes: Change[]): void {
     }
     const enabled = omit(change.after, ["enabled"]);
     const fields = change.fields.filter((name) => name !== "enabled");
-    changes[index] = { ...change, after: enabled, fields };
+    changes[index] = { ...change, after: enabled, fields, notice };
     const disabling: Change = { ...change, action: "update", before: enabled, fields: ["enabled"] };
     changes.splice(lastChoice + 1, 0, disabling);
   }

@@ -62,8 +62,7 @@ test("both spellings of a pattern, a disabled scanner and odd filters are rebuil
   const endpoint = `http://${await startEndpoint(context)}`;
   const { sampan, url } = await start(context);
   await pushImage(url, "library/library/api", "v1");
-  await sampan("apply -f -", /applied/, {
-    input: `scanners: [{name: old, url: "${endpoint}", enabled: false}]
+  const input = `scanners: [{name: old, url: "${endpoint}", enabled: false}]
 default_scanner: old
 registries: [{name: hub, url: "${endpoint}"}]
 robots:
@@ -78,9 +77,29 @@ projects:
       - {repositories: library/**, tags: v*}
       - {repositories: "[l]ibrary/**", tags: v*}
     retention:
-      rules: [{always: true, repositories: "[l]ibrary/**"}, {last_pushed: 3, repositories: library/**}]`,
+      rules: [{always: true, repositories: "[l]ibrary/**"}, {last_pushed: 3, repositories: library/**}]`;
+  await sampan("apply -f -", /applied/, { input });
+  await sampan("apply -f -", /^no changes\n/, { input });
+  await sampan("apply -f - --dry-run", /scanner old is disabled; enable it/, {
+    input: "projects: [{name: shop, scanner: old}]\ndefault_scanner: Sampan",
+    code: 2,
   });
   await checkRoundTrip(context, sampan, endpoint);
+});
+
+test("an immutability rule stays in force when a document changes its spelling", async (context) => {
+  const { sampan, url } = await start(context);
+  await pushImage(url, "library/api", "rel-.1");
+  const withTags = (tags: string) => ({
+    input: `project_minimums: {immutability: [{tags: "${tags}"}]}
+projects: [{name: library, immutability: [{tags: "${tags}"}]}]`,
+  });
+  await sampan("apply -f -", /applied/, withTags("rel-[.]*"));
+  await sampan("apply -f -", /applied/, withTags("rel-.*"));
+  await sampan("apply -f -", /^no changes\n/, withTags("rel-.*"));
+  await sampan("apply -f - --prune --yes", /applied/, withTags("rel-.*"));
+  await sampan("apply -f - --prune", /^no changes\n$/, withTags("rel-.*"));
+  equal((await sampan("export")).match(/tags: rel-\[\.\]\*/g)?.length, 2);
 });
 
 test("imported users and a group filter with a lookahead are rebuilt too", async (context) => {

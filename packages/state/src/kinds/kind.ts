@@ -76,6 +76,8 @@ export interface Planning<T> {
   hasImages(project?: string): boolean;
   /** Returns true if the server has the project before the plan runs. */
   hasProject?(name: string): boolean;
+  /** Returns true if the top-level object is disabled both before and after the plan. */
+  staysDisabled?(kind: Kind, key: string): boolean;
 }
 
 export interface Update<T> {

@@ -58,11 +58,17 @@ export const scanner: Kind<Scanner> = {
 
 const references = (key: string) => [{ kind: scanner, key, at: [] }];
 
+const check: NonNullable<Kind<string>["check"]> = (name, { staysDisabled }) =>
+  staysDisabled?.(scanner, name)
+    ? `scanner ${name} is disabled; enable it before you choose it`
+    : null;
+
 export const defaultScanner: Kind<string> = {
   name: "default scanner",
   at: ["default_scanner"],
   implied: () => builtIn,
   references,
+  check,
   async read({ api }) {
     const all = await list(api, "GET /scanners");
     return all
@@ -83,6 +89,7 @@ export const projectScanner: Kind<string> = {
   implied: (planning) => planning.defaultScanner ?? builtIn,
   reset: ({ defaultScanner: usual, facts, before }) => usual ?? (facts.rights && before) ?? builtIn,
   references,
+  check,
   async read(scope) {
     const all = await allIfAllowed(scope, scanner);
     // A caller who cannot see the default gets the scanner in use, whichever it is.
