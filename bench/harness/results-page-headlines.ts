@@ -38,6 +38,10 @@ const headlines: readonly Headline[] = [
   },
   {
     title: "P2P: a 300 MB image to 4 nodes, unlimited links",
+    source: ["bench-p2p-rollout", "first pull: time", "s", "direct"],
+  },
+  {
+    title: "P2P: the same, beside Dragonfly",
     source: ["bench-p2p-rollout", "first pull: time", "s", "Dragonfly"],
   },
   {
@@ -49,7 +53,7 @@ const headlines: readonly Headline[] = [
     source: ["bench-kv-cluster", "transactional read-modify-write, 128 in flight", "/s", "etcd"],
   },
   {
-    title: "Store: median latency of a put, 3 replicas, 16 in flight",
+    title: "Store: median transactional put, 3 replicas, 16 in flight",
     source: ["bench-kv-cluster", "transactional put, 16 in flight", "ms, p50", "etcd"],
   },
 ];
