@@ -258,18 +258,18 @@ async function checkRequest(
     const cause = `registry ${source.name} has the type ${source.type}`;
     return err(failed("bad-request", `excluding a label needs a source of type harbor; ${cause}`));
   }
-  // The project may be newer than the policy, which can then still be disabled.
-  const isDisabling = !enabled && before?.destNamespace === destNamespace;
+  const warnings = policyWarnings(fields.value, source?.type ?? "harbor");
   const name = parseProjectName(destNamespace.split("/")[0] ?? "");
-  if (direction === "pull" && name !== null && !isDisabling) {
+  if (direction === "pull" && name !== null) {
     const project = await read(context, (reader) => findProject(reader, name));
     if (project?.registryId !== undefined || project?.virtualOf !== undefined) {
       const kind = project.virtualOf ? "virtual" : "a proxy cache";
-      const cause = `project ${name} is ${kind} and accepts no pushes`;
-      return err(failed("bad-request", `${cause}; choose another destination namespace`));
+      const problem = `project ${name} is ${kind} and accepts no pushes; choose another destination namespace`;
+      // The project may be newer than the policy, which can then still be disabled, exported and applied.
+      if (enabled) return err(failed("bad-request", problem));
+      warnings.push(problem);
     }
   }
-  const warnings = policyWarnings(fields.value, source?.type ?? "harbor");
   return ok({ fields: fields.value, warnings });
 }
 
