@@ -33,7 +33,7 @@ import {
   howDeleted,
 } from "../../features/trash/entries/capture.store.ts";
 import type { Attempt, Body, CommitFailure } from "../../meta/outcome.ts";
-import { runTransaction } from "../../meta/outcome.ts";
+import { runTransaction, unlessDone } from "../../meta/outcome.ts";
 import { ignoreUnreadable, readable } from "../../meta/record-bytes.ts";
 import { heldBlobs } from "../blobs/manifest-blobs.ts";
 import { adoptBlobs } from "../blobs/optional-blobs.ts";
@@ -126,8 +126,9 @@ export async function deleteManifestUnless(
 ): Promise<Result<boolean, ManifestDeletionFailure | CommitFailure>> {
   const met: Met = { contested: [] };
   for (;;) {
-    const step = await runTransaction(store, (transaction, attempt) =>
-      deleteStep(transaction, { ...what, isNeeded, met }, attempt),
+    const step = await runTransaction<Step, ManifestDeletionFailure | CommitFailure>(
+      store,
+      (transaction, attempt) => deleteStep(transaction, { ...what, isNeeded, met }, attempt),
     );
     if (!step.ok) return step;
     if (step.value !== "more") return ok(step.value === "done");
@@ -140,13 +141,14 @@ interface Met {
 }
 
 /** `more` means that only a page of the manifest's tags was deleted, or of its entry written. */
-type StepResult = Result<"done" | "more" | "needed", ManifestDeletionFailure>;
+type Step = "done" | "more" | "needed";
+type StepResult = Result<Step, ManifestDeletionFailure>;
 
 async function deleteStep(
   transaction: Transaction,
   what: ManifestDeletion & { readonly met: Met; readonly isNeeded: IsNeeded },
   attempt: Attempt,
-): Promise<StepResult> {
+): Promise<StepResult | Result<never, CommitFailure>> {
   if (attempt.isRetry) await transaction.lock(what.met.contested, { hot: true });
   const freed: WorkItem[] = [];
   const heldLinks: LinkItem[] = [];
@@ -160,8 +162,11 @@ async function deleteStep(
     items: freed,
     isUrgent: what.isPermanent === true,
   });
-  const isGone = !step.ok && step.error.code === "manifest-unknown";
-  return isGone && attempt.mayBeDone ? ok("done") : step;
+  if (!attempt.mayBeDone || (step.ok && step.value !== "needed")) return step;
+  // A refusal would promise that nothing has changed, but the manifest may have been pushed again since.
+  return !step.ok && step.error.code === "manifest-unknown"
+    ? ok("done")
+    : err({ code: "undetermined" });
 }
 
 /** What deleted manifests referenced. */
@@ -454,7 +459,10 @@ export async function deleteTagUnless(
     return ok(null);
   };
   for (;;) {
-    const step = await runTransaction(store, body);
+    const step = await runTransaction<"more" | null, TagDeletionFailure | CommitFailure>(
+      store,
+      async (transaction, attempt) => unlessDone(await body(transaction, attempt), attempt),
+    );
     if (!step.ok) return step;
     if (step.value === null) return ok(null);
   }

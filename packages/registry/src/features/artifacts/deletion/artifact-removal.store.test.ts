@@ -13,6 +13,7 @@ import {
   repository,
   testImage,
   testIndex,
+  undeterminedOnce,
   value,
   withMeta,
 } from "../../../meta/testing/meta-world.ts";
@@ -53,4 +54,14 @@ test("an index goes with its signature, and children that nothing else needs wit
     value(await remove(meta, other));
     assert.deepEqual(await left(meta), sorted(tagged));
     assert.equal(failure(await remove(meta, other)), "manifest-unknown");
+  }));
+
+test("a deletion that may have committed is not reported as refused", () =>
+  withMeta({}, async (meta) => {
+    await pushImage(meta.store, app, arm, ["v1"]);
+    const store = undeterminedOnce(meta.calm, true, async () => {
+      await pushImage(meta.store, app, arm);
+      value(await pushManifest(meta.store, app, other, []));
+    });
+    assert.equal(failure(await remove({ ...meta, store }, arm)), "undetermined");
   }));
