@@ -25,6 +25,7 @@ import {
 import {
   type Artifact,
   graceMs,
+  hasDeletedOwner,
   mayBeDeleted,
   nameOf,
   Repository,
@@ -205,7 +206,8 @@ export class Artifacts implements Workload<Distribution> {
     // Cosign can store signatures apart from their image, so the registry may keep an accessory
     // whose subject it did not have.
     if (outcome === "201" && (await head(client, manifestPath(subject))) === 200) {
-      accessory.attachment = { subject, tag, sinceMs };
+      const mayOutliveSubject = subject.deletions.anySince(sinceMs) || hasDeletedOwner(subject);
+      accessory.attachment = { subject, tag, sinceMs, mayOutliveSubject };
     }
     return { operation: `attach a ${accessory.kind}`, outcome };
   }

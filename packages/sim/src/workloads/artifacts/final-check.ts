@@ -45,7 +45,8 @@ export async function finalCheck(client: RegistryClient, deps: FinalCheckDeps): 
     if (subject === undefined || (await head(client, manifestPath(subject))) !== 404) continue;
     if (pull.outcome === "absent")
       observed.add(`artifacts in the end: ${artifact.kind} gone with its subject`);
-    else if (deps.collectsEverything) problems.add(`${nameOf(artifact)} outlives its subject`);
+    else if (deps.collectsEverything && !artifact.attachment?.mayOutliveSubject)
+      problems.add(`${nameOf(artifact)} outlives its subject`);
   }
 
   const deleted = await collection.countDeleted();

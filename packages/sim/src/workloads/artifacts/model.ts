@@ -27,6 +27,8 @@ export interface Attachment {
   readonly tag: Tag | null;
   /** When the push of the accessory started. */
   readonly sinceMs: number;
+  /** It arrived after a deletion had begun. If that deletion is interrupted and resumed, it stays. */
+  readonly mayOutliveSubject: boolean;
 }
 
 export interface Tag {
@@ -106,6 +108,15 @@ export function treeOf(artifact: Artifact): Artifact[] {
 export function mayBeDeleted(artifact: Artifact, sinceMs: number): boolean {
   return artifact.repository.artifacts.some(
     (other) => other.deletions.anySince(sinceMs) && treeOf(other).includes(artifact),
+  );
+}
+
+/** Returns true if a client has deleted an index or a subject that would take the artifact with it. */
+export function hasDeletedOwner(artifact: Artifact): boolean {
+  return artifact.repository.artifacts.some(
+    (owner) =>
+      (owner === artifact.attachment?.subject || owner.children.includes(artifact)) &&
+      (owner.deletions.anySince(0) || hasDeletedOwner(owner)),
   );
 }
 
