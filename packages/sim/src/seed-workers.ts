@@ -28,6 +28,9 @@ const v8Flags = [
   "--min-semi-space-size=16",
 ];
 
+/** A worker keeps up to 50 MB of each seed, so a long run would fill the machine's memory. */
+const seedsPerWorker = 25;
+
 /** Calls `onResult` in the order of completion, not in the order of the seeds. */
 export async function runSeeds(
   workerOptions: WorkerOptions,
@@ -37,10 +40,12 @@ export async function runSeeds(
   const coming = seeds[Symbol.iterator]();
   const run = async (): Promise<void> => {
     let worker: SeedWorker | null = null;
-    for (let next = coming.next(); next.done !== true; next = coming.next()) {
+    for (let next = coming.next(), count = 1; !next.done; next = coming.next(), count += 1) {
       worker ??= new SeedWorker(workerOptions);
       const result = await worker.run({ seed: next.value, ...options });
-      if (result === null) worker = null;
+      const isSpent = count % seedsPerWorker === 0;
+      if (isSpent) worker.end();
+      if (isSpent || result === null) worker = null;
       onResult(result ?? diedAt(next.value, workerOptions));
     }
     worker?.end();
