@@ -49,7 +49,7 @@ import {
   withUpstream,
 } from "./sources.ts";
 import { policyUploads } from "./uploads.store.ts";
-import { carryingAges, hasLostToClock } from "./write-order.ts";
+import { carryingAges, hasLostToClock, type ReadWrite } from "./write-order.ts";
 import { isVersionRefused } from "./wrong-clocks.core.ts";
 
 export interface TransferRequest {
@@ -81,6 +81,7 @@ interface Transfer extends TransferRequest {
   readonly remote: RegistryConnection;
   /** Set once a copy has read its manifest. */
   choice?: Choice;
+  write?: ReadWrite;
   /** Set once the destination has the source's manifest under the reference. */
   replica?: Replica;
   /** Set once the transfer has moved the tag away from this digest at the destination. */
@@ -342,7 +343,9 @@ export class Transfers {
     const read = new Map<string, Found>();
     const plain = sides.destination(remote, destination, transfer.executionId);
     const source = sides.source(remote, item.repository);
-    const aged = transfer.overridesNewer ? plain : carryingAges(plain, source);
+    const aged = transfer.overridesNewer
+      ? plain
+      : carryingAges(this.#env, { source, target: plain }, () => transfer.write);
     const target = this.#recordsOf(item, transfer).recording(
       this.#inOrder(aged, item, transfer),
       read,
@@ -420,6 +423,8 @@ export class Transfers {
       if (!chosen.ok) return chosen;
       transfer.choice = chosen.value;
       const { type, content, digest } = chosen.value;
+      const readMs = this.#env.clock.monotonic();
+      transfer.write = { tag: item.reference, digest, ageMsMin: content.ageMsMin, readMs };
       if (type === "skipped") return ok({ ...nothingCopied, digest });
       if (reference.type === "tag") ends.read.set(item.reference, content);
       const copied = await copyArtifact(

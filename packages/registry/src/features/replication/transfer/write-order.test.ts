@@ -117,3 +117,18 @@ test("a deletion that a third site relays spares a push that its author has not 
   await a.remove("library/app", "latest");
   await until(async () => (await latestAt(b)) === null);
 });
+
+test("an older push does not replace a newer one if its tag moves during the transfer", async (t) => {
+  const { a, b, newer } = await pushApart(t, { a: 10, b: 0 });
+  const ages: number[] = [];
+  let moving: Promise<unknown> | undefined;
+  b.faults.intercept = ({ method, url, headers }) => {
+    if (method === "POST") moving ??= a.remove("library/app", "latest");
+    if (method === "PUT" && url?.endsWith("/latest")) ages.push(Number(headers[tagAgeMinHeader]));
+    return false;
+  };
+  await follow(a, b);
+  await moving;
+  assert.ok(ages.length > 0 && ages.every((ms) => ms >= 29_000), `${ages}`);
+  assert.equal(await latestAt(b), newer);
+});

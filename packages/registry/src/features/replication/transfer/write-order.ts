@@ -1,6 +1,7 @@
 // Carries and compares the ages of tags (content/tags/tag-ages.core.ts).
 
 import { type Env, ok, trustedTime } from "@sampan/env";
+import { computeDigest, type Digest, type Tag } from "@sampan/oci/model";
 import type { RemoteRepository } from "@sampan/oci/remote";
 import { winsByAge } from "../../../content/tags/tag-ages.core.ts";
 import type { CopyItem } from "./item.core.ts";
@@ -8,14 +9,35 @@ import { type Answer, lookUp } from "./lookups.ts";
 import type { Choice, Choosing } from "./platform-choice.ts";
 import { isLaterWrite, isStalemate, winsStalemate } from "./wrong-clocks.core.ts";
 
+/** The write of a tag that a transfer has read from the source. */
+export interface ReadWrite {
+  readonly tag: string;
+  readonly digest: Digest;
+  readonly ageMsMin: number | undefined;
+  /** On the monotonic clock. */
+  readonly readMs: number;
+}
+
 /** Returns a target that sends each tag with its age, which is read after the blobs have been sent. */
-export function carryingAges(target: RemoteRepository, source: RemoteRepository): RemoteRepository {
+export function carryingAges(
+  { clock }: Env,
+  { source, target }: Pick<Choosing, "source" | "target">,
+  sent: () => ReadWrite | undefined,
+): RemoteRepository {
+  async function ageOf(tag: Tag, bytes: Uint8Array, signal?: AbortSignal) {
+    const head = await source.headManifest({ type: "tag", tag }, signal);
+    const read = sent()?.tag === tag ? sent() : undefined;
+    const digest = read?.digest ?? computeDigest(bytes);
+    if (head.ok && head.value.digest === digest) return head.value.ageMsMin;
+    // The tag has moved to a write that may be younger or older, so its age says nothing about this one.
+    if (read?.ageMsMin === undefined) return undefined;
+    return read.ageMsMin + Math.floor(clock.monotonic() - read.readMs);
+  }
   return {
     ...target,
     async putManifest(reference, content, signal, options) {
-      const head = reference.type === "tag" ? await source.headManifest(reference, signal) : null;
-      // If the tag has moved since, the write that is sent is even older.
-      const ageMsMin = head?.ok ? head.value.ageMsMin : undefined;
+      const isTag = reference.type === "tag";
+      const ageMsMin = isTag ? await ageOf(reference.tag, content.bytes, signal) : undefined;
       return await target.putManifest(reference, content, signal, { ...options, ageMsMin });
     },
   };
