@@ -56,7 +56,8 @@
 // 5. Replicate a tag after the event `tag.version-raised` too. It reports a change of the version alone.
 // 6. To spare a tag from a newer tombstone, raise the tag to the tombstone's version.
 // 7. If a version is in the future, go by the push times (the registry's wrong-clocks.core.ts). A tombstone
-//    that is more than `tagVersionAheadMsMax` ahead refuses no push.
+//    that is more than `tagVersionAheadMsMax` ahead refuses no push. Nor does one that the target stored in
+//    what is now its future, if the sender's clock is not ahead of the target's.
 // Every change raises a tag's state or lowers its push time, and a write that changes nothing emits no
 // event, so there is no loop.
 

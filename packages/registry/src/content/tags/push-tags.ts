@@ -1,5 +1,6 @@
 // Creates and moves the tags of a manifest push.
 
+import { isFuture } from "@sampan/env/deadlines";
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag, TagState } from "@sampan/oci/model";
 import { isNewerTagState, tagVersionAheadMsMax } from "@sampan/oci/model";
@@ -29,6 +30,7 @@ import {
   type TagName,
   tagStateOf,
   tombstoneKey,
+  tombstones,
 } from "./tag-versions.ts";
 import { putTag } from "./tags.ts";
 
@@ -62,10 +64,20 @@ export function isPushSuperseded(push: TagsPush, stored: StoredTags): boolean {
   if (version === undefined) return false;
   return push.tags.some((_, index) => {
     const state = stateAt(stored, index);
-    // A tombstone from a clock that was ahead would refuse every push until that time.
-    if (state?.digest === null && state.version > push.nowMs + tagVersionAheadMsMax) return false;
+    if (state?.digest === null && isFromWrongClock(push, stored.tombstones[index])) return false;
     return state?.digest !== digest && !isNewerTagState({ version, digest }, state);
   });
+}
+
+/** A tombstone from a clock that was ahead would refuse every push until that time. */
+function isFromWrongClock({ origin, stamp, nowMs }: TagsPush, value?: Uint8Array | null): boolean {
+  const tombstone = readable(value, tombstones.decode);
+  if (tombstone === null) return false;
+  if (tombstone.version > nowMs + tagVersionAheadMsMax) return true;
+  const pushedMs = origin?.type === "replication" ? origin.pushedMs : undefined;
+  if (pushedMs === undefined || tombstone.seen?.pushesMs.includes(pushedMs)) return false;
+  // This clock has gone back since the deletion. It is right now, unless the sender's is ahead of it.
+  return isFuture(tombstone.deletedMs, nowMs) && !isFuture(pushedMs, stamp?.latestMs ?? 0);
 }
 
 /**

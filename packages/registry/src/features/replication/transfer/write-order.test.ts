@@ -132,3 +132,14 @@ test("an older push does not replace a newer one if its tag moves during the tra
   assert.ok(ages.length > 0 && ages.every((ms) => ms >= 29_000), `${ages}`);
   assert.equal(await latestAt(b), newer);
 });
+
+test("a tag that a replica deleted while its clock was ahead does not block a later push", async (t) => {
+  let errorMs = 10 * minuteMs;
+  const [a, b] = [await openSite(t), await openSite(t, () => errorMs)];
+  await b.push("library/app:latest", "theirs");
+  await b.remove("library/app", "latest");
+  errorMs = 0;
+  const { digest } = await a.push("library/app:latest", "ours");
+  await follow(a, b);
+  assert.equal(await latestAt(b), digest);
+});
