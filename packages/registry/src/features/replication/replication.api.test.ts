@@ -149,10 +149,12 @@ checkWithRegistry("a policy cannot pull into a proxy cache project", async ({ ca
   assert.equal((await create(earlier)).status, 201);
   await call("POST /api/v2.0/projects", { body: { project_name: "cache", registry_id: 1 } });
   for (const dest_namespace of ["cache", "cache/eu"]) {
-    const response = await create({ ...pull, dest_namespace });
+    const response = await create({ ...pull, dest_namespace, enabled: true });
     assert.equal(response.status, 400);
     assert.match(response.json.errors[0].message, /project cache is a proxy cache/);
   }
+  const disabled = await create({ ...earlier, name: "disabled", enabled: false });
+  assert.match(disabled.headers.get("warning") ?? "", /project cache is a proxy cache/);
   assert.equal((await create({ ...push, dest_namespace: "cache" })).status, 201);
   const update = (enabled: boolean) => call(`PUT ${policies}/1`, { body: { ...earlier, enabled } });
   assert.equal((await update(true)).status, 400);

@@ -381,7 +381,12 @@ test("a virtual project refuses rules that would have no effect, and says why", 
     "/projects/all/immutabletagrules": rule,
     "/projects/all/preheat/policies": { name: "releases" },
     "/retentions": { scope: { ref }, rules: [{ ...rule, action: "retain", template: "always" }] },
-    "/replication/policies": { name: "in", src_registry: { id }, dest_namespace: "all" },
+    "/replication/policies": {
+      name: "in",
+      src_registry: { id },
+      dest_namespace: "all",
+      enabled: true,
+    },
   })) {
     match(String((await api(400, "POST", path, body)).body), /all is (a )?virtual/);
   }
