@@ -9,6 +9,8 @@ export interface KnownFailure {
   /** What the statement gives instead. Any other output is a new failure. */
   readonly got: RegExp;
   readonly reason: string;
+  /** The statement sometimes gives the recorded result. */
+  readonly isRace?: boolean;
 }
 
 export const knownFailures: readonly KnownFailure[] = [
@@ -23,6 +25,14 @@ export const knownFailures: readonly KnownFailure[] = [
     line: 157,
     got: /^authentication_string\n\n$/,
     reason: "TiDB applies a privilege before FLUSH PRIVILEGES, as it does on unistore",
+    isRace: true,
+  },
+  {
+    file: "expression/cast",
+    line: 194,
+    got: /^a\n$/,
+    reason:
+      "the store gives NULL and a warning, as TiDB does without pushdown; unistore gives an error",
   },
 ];
 
@@ -34,7 +44,9 @@ export function unexpectedResults(
   const unlisted = differences.filter(
     ({ line, got }) => !listed.some((known) => known.line === line && known.got.test(got)),
   );
-  const gone = listed.filter((known) => !differences.some(({ line }) => line === known.line));
+  const gone = listed.filter(
+    (known) => !known.isRace && !differences.some(({ line }) => line === known.line),
+  );
   return [
     ...unlisted.map(describe),
     ...gone.map(({ line }) => `line ${line} of the result is a known failure, but did not differ`),
