@@ -3,7 +3,13 @@
 
 import type { Clock } from "@sampan/env";
 import type { Entry, Store, Transaction } from "@sampan/kv/txn";
-import { pulledAgoHeader, pushTimeHeader, tagVersionHeader } from "@sampan/oci/model";
+import {
+  cacheHeader,
+  mediaTypes,
+  pulledAgoHeader,
+  pushTimeHeader,
+  tagVersionHeader,
+} from "@sampan/oci/model";
 import type { HttpClient, HttpRequest, HttpResponse } from "@sampan/oci/remote";
 import { mirrorFaults } from "./mirrors/planted.ts";
 import { nodeNames } from "./swarm.ts";
@@ -13,23 +19,31 @@ export interface PlantedFault {
   readonly effect: string;
   /** The processes whose requests it alters. */
   readonly senders?: readonly string[];
-  send?(request: HttpRequest, network: HttpClient, clock: Clock): Promise<HttpResponse>;
+  send?(
+    request: HttpRequest,
+    network: HttpClient,
+    clock: Clock,
+    sender: string,
+  ): Promise<HttpResponse>;
   readonly alterStore?: (store: Store) => Store;
   /** Like `alterStore`, for the registries that are mirrors. */
   readonly alterMirrorStore?: (store: Store) => Store;
 }
 
+const runtimeHeaders = {
+  "user-agent": "containerd/2.0",
+  accept: [mediaTypes.ociIndex, mediaTypes.ociManifest].join(", "),
+};
+
 export const plantedFaults: Readonly<Record<string, PlantedFault>> = {
   ...mirrorFaults,
   "agent-pulls": {
     effect: "a site does not count the pulls that agents serve",
-    senders: nodeNames,
-    send: dropPullReport,
+    ...withoutReportsOf(nodeNames),
   },
   "proxy-pulls": {
     effect: "a site does not count the pulls that a proxy cache serves",
-    senders: ["production"],
-    send: dropPullReport,
+    ...withoutReportsOf(["production"]),
   },
   "push-order": {
     effect: "a copy gets the time of its arrival",
@@ -88,6 +102,22 @@ function withoutHolds(transaction: Transaction): Transaction {
     put: (key, value) => transaction.put(key, value),
     delete: (key) => transaction.delete(key),
     lock: (keys, options) => transaction.lock(keys, options),
+  };
+}
+
+/**
+ * A registry keeps what a silent cache may still serve, which would hide the fault for a week. So it must
+ * also know of no cache: the others report each pull as the HEAD of a container runtime.
+ */
+function withoutReportsOf(caches: readonly string[]): Pick<PlantedFault, "senders" | "send"> {
+  return {
+    senders: [...nodeNames, "production"],
+    send(request, network, _clock, sender) {
+      const isCounted = !caches.includes(sender) && pulledAgoHeader in request.headers;
+      const { headers } = withoutHeader(request, cacheHeader);
+      const disguise = isCounted ? runtimeHeaders : { "user-agent": "client" };
+      return dropPullReport({ ...request, headers: { ...headers, ...disguise } }, network);
+    },
   };
 }
 

@@ -55,7 +55,7 @@ export class Topology {
       send: (request) => {
         const network = this.#network.client(env, from, Object.values(this.sites));
         if (!planted?.send || !planted.senders?.includes(from)) return network.send(request);
-        return planted.send(request, network, env.clock);
+        return planted.send(request, network, env.clock, from);
       },
       close: () => {},
     });

@@ -53,7 +53,7 @@ export class Tiers {
         if (hosts.some((host) => host === request.url.host)) return this.#answer(request);
         const network = this.#network.client(env, from, Object.values(this.sites));
         if (!planted?.send || !planted.senders?.includes(from)) return network.send(request);
-        return planted.send(request, network, env.clock);
+        return planted.send(request, network, env.clock, from);
       },
       close: () => {},
     });
