@@ -15,7 +15,12 @@ const alterations: Readonly<Record<string, Alteration>> = {
   labels: (entry) => (entry.type === "label" ? null : entry),
   "label-times": (entry) => ("labelledMs" in entry ? { ...entry, labelledMs: {} } : entry),
   deletions: (entry) => (entry.type === "deletion" && !entry.isPermanent ? null : entry),
-  purges: (entry) => (entry.type === "deletion" ? { ...entry, isPermanent: false } : entry),
+  purges: (entry) => {
+    const endings =
+      "endings" in entry && entry.endings?.map((it) => ({ ...it, isPermanent: false }));
+    const altered = endings ? { ...entry, endings } : entry;
+    return altered.type === "deletion" ? { ...altered, isPermanent: false } : altered;
+  },
   undos: (entry) => ("arrivedMs" in entry ? { ...entry, arrivedMs: 0 } : entry),
 } satisfies Record<keyof typeof plantedFaults, Alteration>;
 
