@@ -68,18 +68,27 @@ export async function queryChecks(
   ];
 }
 
-/** TiDB drops the connection if it panics. That becomes the statement's error, and the run continues. */
+/**
+ * TiDB drops the connection if it panics, sometimes after it has sent an error. So the next statement may be
+ * the one that notices, and is sent again. A second loss becomes its error, and the run continues.
+ */
 async function openLasting(port: number, site: Site, login: Login): Promise<Session> {
   let session = await openSession(port, site, login);
+  const twice = <T>(send: () => Promise<T>): Promise<T> =>
+    send().catch(async () => {
+      session = await openSession(port, site, login);
+      return await send();
+    });
   return {
-    rows: (sql) => session.rows(sql),
-    value: (sql) => session.value(sql),
+    rows: (sql) => twice(() => session.rows(sql)),
+    value: (sql) => twice(() => session.value(sql)),
     close: () => session.close(),
     attempt: (sql) =>
-      session.attempt(sql).catch(async (error: Error) => {
-        session = await openSession(port, site, login);
-        return { code: 2013, state: "HY000", message: error.message };
-      }),
+      twice(() => session.attempt(sql)).catch((error: Error) => ({
+        code: 2013,
+        state: "HY000",
+        message: error.message,
+      })),
   };
 }
 
