@@ -156,8 +156,8 @@ async function startOther(
   world: RegistryWorld,
   blobs: BlobStore,
 ): Promise<RegistryWorld> {
-  const store = overriding(world.store, { close: async () => undefined });
-  const other = new RegistryWorld("unused", { wrapStore: () => store, wrapBlobs: () => blobs });
+  const wrapStore = (unused: Store) => overriding(world.store, { close: () => unused.close() });
+  const other = new RegistryWorld("unused", { wrapStore, wrapBlobs: () => blobs });
   await other.start();
   t.after(() => other.stop());
   return other;
