@@ -20,7 +20,8 @@ const usage = `usage: npm run endurance -- [--minutes N] [--json FILE]
 
 Runs a registry, a supernode, agents, PD and three stores under a steady load. Fails if the heap after
 a collection, the RSS or the descriptors of a process grow by over ${growthPercentMax}% in the second half.
-The RSS leaves out mapped files, and the descriptors leave out RocksDB's table files.
+The RSS leaves out mapped files and the allocator's free pages, and
+the descriptors leave out RocksDB's table files.
 
   --minutes N  the duration (default: 45); below about 40, caches still fill in the second half
   --json FILE  where to save the samples and the verdict (default: build/endurance.json)`;
