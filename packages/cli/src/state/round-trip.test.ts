@@ -46,7 +46,9 @@ test("states that only a history can reach are rebuilt too", async (context) => 
 registries: [{name: hub, url: "${endpoint}"}]
 projects: [{name: pilot}, {name: shop}]
 robots: [{name: deploy, projects: {pilot: repository:pull}}]
-replication: [{name: base, from: hub, repositories: alpine}, {name: old, from: hub, namespace: library, enabled: false}]`);
+replication:
+  - {name: base, from: hub, repositories: alpine}
+  - {name: old, from: hub, namespace: library, enabled: false}`);
   await pushImage(url, "shop/shop/api", "rel-.1");
   for (const name of ["pilot", "library"]) await sampan(`project delete ${name} --yes`);
   await apply(`settings: {robot_name_prefix: bot-}

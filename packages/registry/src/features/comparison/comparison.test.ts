@@ -1,163 +1,40 @@
 // A store goes back in time, and a registry that starts on it compares it with the journal.
 
 import assert from "node:assert/strict";
-import { test } from "node:test";
 import { IoError } from "@sampan/env";
-import { openEmbeddedStore } from "@sampan/kv/embedded";
-import { createMemoryEngine } from "@sampan/kv/engine/memory";
-import { createMemoryBlobs } from "../../blobs/memory.ts";
 import { overriding } from "../../blobs/overriding.ts";
 import { tieCopy } from "../../content/manifests/lazy-copies.ts";
 import { manifestLinks } from "../../content/manifests/manifest-records.ts";
 import { deleteTag } from "../../content/manifests/manifest-removal.ts";
 import { createTag } from "../../content/tags/tag-creation.ts";
-import type { ProjectName } from "../../core/project-name.ts";
 import { createOutbox } from "../../events/outbox.ts";
-import { createSequencer } from "../../events/sequencer.ts";
 import { copyRecord } from "../../meta/copy.ts";
 import { readEpoch } from "../../meta/epoch.ts";
-import type { Loop } from "../../meta/loop.ts";
-import { runLoops } from "../../meta/loop-runner.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { brokenInvariants, entriesOf } from "../../meta/testing/invariants.ts";
 import {
-  type MetaWorld,
   nowMs,
-  pushImage,
   repository,
-  type TestManifest,
   tag,
   testImage,
   testIndex,
   value,
-  withMeta,
 } from "../../meta/testing/meta-world.ts";
-import { deleteArtifact } from "../artifacts/deletion/artifact-removal.store.ts";
 import { changeConfiguration } from "../configuration/configuration.store.ts";
 import { createImmutableRule, deleteImmutableRule } from "../immutability/immutable-tags.store.ts";
-import { encodeFile, encodeRow, partName, runName } from "../journal/format.ts";
+import { encodeFile } from "../journal/format.ts";
 import { listJournal, readFile } from "../journal/reader.ts";
 import { journalState } from "../journal/tables.store.ts";
-import { createJournalWriter } from "../journal/writer.job.ts";
 import { addArtifactLabel } from "../labels/artifact-labels.store.ts";
 import { createLabel } from "../labels/labels.store.ts";
 import { settleLoss } from "../lost-commits/decision.ts";
-import { watchStores } from "../lost-commits/index.ts";
-import { skipLostNumbers } from "../numbers/skipping.ts";
 import { deleteProject } from "../projects/project-removal.store.ts";
 import { createProject } from "../projects/projects.store.ts";
 import { deleteRepository } from "../projects/repository-deletion.store.ts";
 import { changeBlobOwnership } from "../storage/blob-ownership.store.ts";
-import { mayRepair } from "../storage/repair/references.store.ts";
 import { purgeEntries } from "../trash/entries/purge.store.ts";
-import { saveTrashSettings } from "../trash/period/period.store.ts";
-import { createComparisonFeature, createPurgeGate } from "./index.ts";
-import { isStored, listHolders, purgeAgain } from "./purge.store.ts";
+import { listHolders, purgeAgain } from "./purge.store.ts";
 import { applyLostPurges } from "./purges.ts";
-import { lostPurges } from "./tables.store.ts";
-
-const app = repository("library/app");
-const project = "library" as ProjectName;
-const by = { repository: app, actor: "ann", nowMs };
-const [good, leaked] = [testImage("good"), testImage("leaked")];
-const hourMs = 3_600_000;
-
-function createScene({ env, calm }: MetaWorld) {
-  const disk = createMemoryBlobs(env);
-  let server = calm;
-
-  function start() {
-    const { store, blobs, watch } = watchStores(env, { store: server, blobs: disk });
-    skipLostNumbers(env, { store, blobs });
-    const { loops = [] } = createComparisonFeature(env, { store, blobs });
-    return { store, blobs, watch, loops, gate: createPurgeGate(env, store) };
-  }
-
-  function runFor(loops: readonly Loop[], ms: number): Promise<void> {
-    const stop = new AbortController();
-    env.clock.timer(ms, () => stop.abort());
-    return runLoops(env, loops, stop.signal);
-  }
-
-  const scene = {
-    env,
-    disk,
-    ...start(),
-    push: (image: TestManifest, ...tags: string[]) => pushImage(scene.store, app, image, tags),
-    async remove({ digest }: TestManifest, more = {}): Promise<void> {
-      value(await deleteArtifact(scene.store, { ...by, digest, ...more }));
-    },
-    purge: (image: TestManifest, atMs = nowMs + 1): Promise<void> =>
-      scene.remove(image, { isPermanent: true, nowMs: atMs }),
-    async sequence(): Promise<void> {
-      await runFor([createSequencer(env, { store: scene.store }, { owner: "one" })], 2_000);
-    },
-    async journal(): Promise<void> {
-      await scene.sequence();
-      await createJournalWriter(env, scene, { instance: "one" }).catchUp();
-    },
-    /** Copies the store, and returns the function that starts a registry on the copy. */
-    async copy() {
-      const entries = await withSnapshot(server, (reader) => entriesOf(reader, "S"));
-      const store = await openEmbeddedStore(env, { engine: createMemoryEngine(env, {}) }, {});
-      for (let at = 0; at < entries.length; at += 1_000) {
-        const page = entries.slice(at, at + 1_000);
-        await store.transact(async (it) => page.map(({ key, value }) => it.put(key, value)));
-      }
-      return async (): Promise<void> => {
-        await scene.watch.witness();
-        server = store;
-        scene.restart();
-        assert.ok(await scene.isHeld());
-      };
-    },
-    /** Loses the commits of `lost`, after the journal has recorded them. */
-    async lose(lost: () => Promise<unknown>): Promise<void> {
-      await scene.journal();
-      const goBack = await scene.copy();
-      await lost();
-      await scene.journal();
-      await goBack();
-    },
-    restart: (): void => void Object.assign(scene, start()),
-    compare: (ms = 60_000): Promise<void> => runFor(scene.loops, ms),
-    isHeld: async (): Promise<boolean> =>
-      (await withSnapshot(scene.store, readEpoch)).loss !== null,
-    /** Returns for each image whether its repository or the recycle bin has it. */
-    has: (...images: TestManifest[]): Promise<boolean[]> =>
-      withSnapshot(scene.store, (reader) =>
-        Promise.all(images.map(({ digest }) => isStored(reader, { repository: app, digest }))),
-      ),
-    async waitMs(name = app): Promise<number> {
-      const startMs = env.clock.monotonic();
-      await scene.gate.pass(name);
-      return Math.round((env.clock.monotonic() - startMs) / 1_000) * 1_000;
-    },
-    hides: ({ digest }: TestManifest, pushedMs = 0) =>
-      withSnapshot(scene.store, async (it) => scene.gate.hides(it, app, { digest, pushedMs })),
-    async setReadOnly(read_only: boolean): Promise<void> {
-      value(await changeConfiguration(scene.store, { ...by, change: { read_only } }));
-    },
-    mayRepair: ({ blobs: [, digest = assert.fail()] }: TestManifest): Promise<boolean> =>
-      withSnapshot(scene.store, (reader) => mayRepair(reader, { kind: "blob", digest })),
-  };
-  return scene;
-}
-
-type Scene = ReturnType<typeof createScene>;
-
-function scenario(name: string, body: (scene: Scene) => Promise<void>): void {
-  test(name, () =>
-    withMeta({}, async (meta) => {
-      const scene = createScene(meta);
-      value(await saveTrashSettings(scene.store, { retentionMs: hourMs }));
-      await scene.push(good, "good");
-      await scene.push(leaked, "leaked");
-      await body(scene);
-      assert.deepEqual(await withSnapshot(scene.store, brokenInvariants), []);
-    }),
-  );
-}
+import { app, by, good, hourMs, leaked, project, type Scene, scenario } from "./testing/scene.ts";
 
 scenario("a lost purge is neither served nor repaired until it is repeated", async (s) => {
   await s.lose(() => s.purge(leaked));
@@ -401,128 +278,6 @@ scenario("an image stays that was pushed again before the same loss recurred", a
   await goBackAgain();
   await s.compare();
   assert.deepEqual(await s.has(leaked), [true]);
-});
-
-scenario("without a comparison, older manifests are refused for five minutes", async (s) => {
-  await s.lose(() => s.purge(leaked));
-  assert.deepEqual([await s.waitMs(), await s.waitMs()], [5_000, 0]);
-  const justPushed = await s.hides(good, Number.MAX_SAFE_INTEGER);
-  assert.deepEqual([await s.hides(leaked), justPushed], ["undecided", false]);
-  await s.env.clock.sleep(299_000);
-  assert.equal(await s.hides(leaked), "undecided");
-  await s.env.clock.sleep(2_000);
-  assert.deepEqual([await s.hides(good), await s.mayRepair(leaked)], [false, false]);
-});
-
-for (const fault of ["fails", "hangs"]) {
-  scenario(`a purged image is not served while reading the journal ${fault}`, async (s) => {
-    await s.lose(() => s.purge(leaked));
-    const { clock } = s.env;
-    const { sideFiles } = s.disk;
-    const { read } = sideFiles;
-    const untilMs = clock.monotonic() + 45_000;
-    sideFiles.read = async (folder, name) => {
-      if (folder === "journal" && clock.monotonic() < untilMs) {
-        if (fault === "fails") throw new IoError("io", "unreadable");
-        await clock.sleep(untilMs - clock.monotonic());
-      }
-      return read(folder, name);
-    };
-    const comparing = s.compare();
-    assert.deepEqual([await s.waitMs(), await s.hides(leaked)], [5_000, "undecided"]);
-    await clock.sleep(35_000);
-    assert.equal(await s.hides(leaked), "undecided");
-    await comparing;
-    assert.deepEqual([await s.hides(good), await s.has(leaked)], [false, [false]]);
-  });
-}
-
-/**
- * Adds 20 files to the journal, which take a minute each. The purged manifest comes after the first half,
- * whose rows are from before the cut. Returns what the gate does in each minute with the first repository,
- * the purged manifest and the last repository, without repetitions.
- */
-async function listSlowly(s: Scene, fails: (file: number) => boolean): Promise<string[]> {
-  await s.lose(() => s.purge(leaked));
-  const { clock, random } = s.env;
-  const { sideFiles } = s.disk;
-  const { timeline, lastRun } =
-    (await withSnapshot(s.store, (it) => journalState.get(it, null))) ?? assert.fail();
-  const others = ["a", "z"].flatMap((first) =>
-    Array.from({ length: 10 }, (_, at) => repository(`library/${first}${at}`)),
-  );
-  const digests = Array.from({ length: 256 }, (_, at) => testImage(`${at}`).digest).sort();
-  const run = runName(timeline, lastRun + 100, random.uuid());
-  const files = others.map((_, at) => partName(run, at));
-  for (const [at, name] of others.entries()) {
-    const lines = digests.map((digest) => {
-      const of = { type: "manifest", repository: name, digest } as const;
-      const entry = { type: "deletion", of, deletedMs: 1 } as const;
-      return encodeRow({ run: name < app ? lastRun : lastRun + 100, entry });
-    });
-    await sideFiles.write("journal", partName(run, at), encodeFile(partName(run, at), lines));
-  }
-  const { read } = sideFiles;
-  sideFiles.read = async (folder, name) => {
-    if (files.includes(name)) await clock.sleep(60_000);
-    if (fails(files.indexOf(name))) throw new IoError("io", "unreadable");
-    return read(folder, name);
-  };
-  const comparing = s.compare(hourMs);
-  const shown = { digest: good.digest, pushedMs: 0 };
-  const seen: string[] = [];
-  for (let minute = 0; minute < 59; minute += 1) {
-    const [first, last] = await withSnapshot(s.store, async (it) => [
-      await s.gate.hides(it, repository("library/a0"), shown),
-      await s.gate.hides(it, repository("library/z9"), shown),
-    ]);
-    const isServed = !(await s.hides(leaked)) && (await s.has(leaked))[0];
-    const state = `${first} ${isServed ? "served" : "hidden"} ${last}`;
-    if (seen.at(-1) !== state) seen.push(state);
-    await clock.sleep(60_000);
-  }
-  await comparing;
-  return seen;
-}
-
-for (const failures of [0, 1]) {
-  scenario(
-    `a purged image is not served during a long listing with ${failures} retries`,
-    async (s) => {
-      let left = failures;
-      assert.deepEqual(await listSlowly(s, (file) => file === 8 && left-- > 0), [
-        "undecided hidden undecided",
-        "false hidden undecided",
-        "false hidden false",
-      ]);
-    },
-  );
-}
-
-scenario("pulls resume if a long listing always fails at the same file", async (s) => {
-  const seen = await listSlowly(s, (file) => file === 12);
-  assert.deepEqual(seen.slice(1), ["false hidden undecided", "false hidden false"]);
-  assert.deepEqual(await s.has(leaked), [true]);
-});
-
-scenario("a purge that an unfinished listing has found stays refused", async (s) => {
-  await s.lose(() => s.purge(leaked));
-  const of = { repository: app, digest: leaked.digest };
-  await s.store.transact(async (it) => lostPurges.put(it, of, { deletedMs: 0, projectIds: [1] }));
-  assert.equal(await s.hides(good), "undecided");
-  await s.env.clock.sleep(hourMs);
-  assert.deepEqual([await s.hides(good), await s.hides(leaked)], [false, "undecided"]);
-});
-
-scenario("read-only mode hides a purged image, and deletes it when it ends", async (s) => {
-  await s.lose(() => s.purge(leaked));
-  await s.setReadOnly(true);
-  await s.compare();
-  assert.deepEqual(await s.has(leaked), [true]);
-  assert.deepEqual([await s.hides(good), await s.hides(leaked)], [false, true]);
-  await s.setReadOnly(false);
-  await s.compare();
-  assert.deepEqual(await s.has(good, leaked), [true, false]);
 });
 
 const leftToRebuild: Record<string, (scene: Scene) => Promise<unknown>> = {

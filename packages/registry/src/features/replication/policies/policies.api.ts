@@ -264,7 +264,8 @@ async function checkRequest(
     const project = await read(context, (reader) => findProject(reader, name));
     if (project?.registryId !== undefined || project?.virtualOf !== undefined) {
       const kind = project.virtualOf ? "virtual" : "a proxy cache";
-      const problem = `project ${name} is ${kind} and accepts no pushes; choose another destination namespace`;
+      const cause = `project ${name} is ${kind} and accepts no pushes`;
+      const problem = `${cause}; choose another destination namespace`;
       // The project may be newer than the policy, which can then still be disabled, exported and applied.
       if (enabled) return err(failed("bad-request", problem));
       warnings.push(problem);

@@ -1,0 +1,136 @@
+// A store that can go back in time, with a registry that compares it with the journal.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { openEmbeddedStore } from "@sampan/kv/embedded";
+import { createMemoryEngine } from "@sampan/kv/engine/memory";
+import { createMemoryBlobs } from "../../../blobs/memory.ts";
+import type { ProjectName } from "../../../core/project-name.ts";
+import { createSequencer } from "../../../events/sequencer.ts";
+import { readEpoch } from "../../../meta/epoch.ts";
+import type { Loop } from "../../../meta/loop.ts";
+import { runLoops } from "../../../meta/loop-runner.ts";
+import { withSnapshot } from "../../../meta/snapshot.ts";
+import { brokenInvariants, entriesOf } from "../../../meta/testing/invariants.ts";
+import {
+  type MetaWorld,
+  nowMs,
+  pushImage,
+  repository,
+  type TestManifest,
+  testImage,
+  value,
+  withMeta,
+} from "../../../meta/testing/meta-world.ts";
+import { deleteArtifact } from "../../artifacts/deletion/artifact-removal.store.ts";
+import { changeConfiguration } from "../../configuration/configuration.store.ts";
+import { createJournalWriter } from "../../journal/writer.job.ts";
+import { watchStores } from "../../lost-commits/index.ts";
+import { skipLostNumbers } from "../../numbers/skipping.ts";
+import { mayRepair } from "../../storage/repair/references.store.ts";
+import { saveTrashSettings } from "../../trash/period/period.store.ts";
+import { createComparisonFeature, createPurgeGate } from "../index.ts";
+import { isStored } from "../purge.store.ts";
+
+export const app = repository("library/app");
+export const project = "library" as ProjectName;
+export const by = { repository: app, actor: "ann", nowMs };
+export const [good, leaked] = [testImage("good"), testImage("leaked")];
+export const hourMs = 3_600_000;
+
+function createScene({ env, calm }: MetaWorld) {
+  const disk = createMemoryBlobs(env);
+  let server = calm;
+
+  function start() {
+    const { store, blobs, watch } = watchStores(env, { store: server, blobs: disk });
+    skipLostNumbers(env, { store, blobs });
+    const { loops = [] } = createComparisonFeature(env, { store, blobs });
+    return { store, blobs, watch, loops, gate: createPurgeGate(env, store) };
+  }
+
+  function runFor(loops: readonly Loop[], ms: number): Promise<void> {
+    const stop = new AbortController();
+    env.clock.timer(ms, () => stop.abort());
+    return runLoops(env, loops, stop.signal);
+  }
+
+  const scene = {
+    env,
+    disk,
+    ...start(),
+    push: (image: TestManifest, ...tags: string[]) => pushImage(scene.store, app, image, tags),
+    async remove({ digest }: TestManifest, more = {}): Promise<void> {
+      value(await deleteArtifact(scene.store, { ...by, digest, ...more }));
+    },
+    purge: (image: TestManifest, atMs = nowMs + 1): Promise<void> =>
+      scene.remove(image, { isPermanent: true, nowMs: atMs }),
+    async sequence(): Promise<void> {
+      await runFor([createSequencer(env, { store: scene.store }, { owner: "one" })], 2_000);
+    },
+    async journal(): Promise<void> {
+      await scene.sequence();
+      await createJournalWriter(env, scene, { instance: "one" }).catchUp();
+    },
+    /** Copies the store, and returns the function that starts a registry on the copy. */
+    async copy() {
+      const entries = await withSnapshot(server, (reader) => entriesOf(reader, "S"));
+      const store = await openEmbeddedStore(env, { engine: createMemoryEngine(env, {}) }, {});
+      for (let at = 0; at < entries.length; at += 1_000) {
+        const page = entries.slice(at, at + 1_000);
+        await store.transact(async (it) => page.map(({ key, value }) => it.put(key, value)));
+      }
+      return async (): Promise<void> => {
+        await scene.watch.witness();
+        server = store;
+        scene.restart();
+        assert.ok(await scene.isHeld());
+      };
+    },
+    /** Loses the commits of `lost`, after the journal has recorded them. */
+    async lose(lost: () => Promise<unknown>): Promise<void> {
+      await scene.journal();
+      const goBack = await scene.copy();
+      await lost();
+      await scene.journal();
+      await goBack();
+    },
+    restart: (): void => void Object.assign(scene, start()),
+    compare: (ms = 60_000): Promise<void> => runFor(scene.loops, ms),
+    isHeld: async (): Promise<boolean> =>
+      (await withSnapshot(scene.store, readEpoch)).loss !== null,
+    /** Returns for each image whether its repository or the recycle bin has it. */
+    has: (...images: TestManifest[]): Promise<boolean[]> =>
+      withSnapshot(scene.store, (reader) =>
+        Promise.all(images.map(({ digest }) => isStored(reader, { repository: app, digest }))),
+      ),
+    async waitMs(name = app): Promise<number> {
+      const startMs = env.clock.monotonic();
+      await scene.gate.pass(name);
+      return Math.round((env.clock.monotonic() - startMs) / 1_000) * 1_000;
+    },
+    hides: ({ digest }: TestManifest, pushedMs = 0) =>
+      withSnapshot(scene.store, async (it) => scene.gate.hides(it, app, { digest, pushedMs })),
+    async setReadOnly(read_only: boolean): Promise<void> {
+      value(await changeConfiguration(scene.store, { ...by, change: { read_only } }));
+    },
+    mayRepair: ({ blobs: [, digest = assert.fail()] }: TestManifest): Promise<boolean> =>
+      withSnapshot(scene.store, (reader) => mayRepair(reader, { kind: "blob", digest })),
+  };
+  return scene;
+}
+
+export type Scene = ReturnType<typeof createScene>;
+
+export function scenario(name: string, body: (scene: Scene) => Promise<void>): void {
+  test(name, () =>
+    withMeta({}, async (meta) => {
+      const scene = createScene(meta);
+      value(await saveTrashSettings(scene.store, { retentionMs: hourMs }));
+      await scene.push(good, "good");
+      await scene.push(leaked, "leaked");
+      await body(scene);
+      assert.deepEqual(await withSnapshot(scene.store, brokenInvariants), []);
+    }),
+  );
+}
