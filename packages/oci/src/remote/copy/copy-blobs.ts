@@ -23,7 +23,7 @@ export interface CopyObserver {
   finished(blob: Descriptor, outcome: BlobOutcome): void;
 }
 
-interface Copying {
+export interface Copying {
   readonly source: CopySource;
   readonly target: CopyTarget;
   readonly observer: CopyObserver;

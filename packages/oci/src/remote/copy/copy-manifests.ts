@@ -11,7 +11,7 @@ import {
 import { updateReferrersTag } from "../distribution/referrers-tag.ts";
 import type { RemoteFailure } from "../requests/failure.ts";
 import { isSuperseded, type WriteState } from "../tag-versions.ts";
-import type { CopyPlan, PlannedManifest } from "./copy-plan.ts";
+import { type CopyPlan, isAccessory, type PlannedManifest } from "./copy-plan.ts";
 import type { CopyTarget } from "./copy-target.ts";
 
 export interface ManifestWrite {
@@ -109,17 +109,26 @@ async function readState(
   return await repository.getManifest(reference, signal);
 }
 
-/** Returns `superseded` if the target has a newer version of the root's tag. */
+export interface ManifestsPut {
+  /** True if the target has a newer version of the root's tag. */
+  readonly isSuperseded: boolean;
+  /** What the target must still have now that the root is written. Empty if it was not written. */
+  readonly expected: readonly ManifestWrite[];
+}
+
 export async function putManifests(
   target: CopyTarget,
   { plan, writes }: { readonly plan: CopyPlan; readonly writes: readonly ManifestWrite[] },
   signal: AbortSignal | undefined,
-): Promise<Result<"done" | "superseded", RemoteFailure>> {
+): Promise<Result<ManifestsPut, RemoteFailure>> {
+  const settled = new Set([plan.root]);
   for (const write of writes) {
-    if (write.planned === plan.root) continue;
-    let put = await putManifest(target, write, signal);
-    if (put.ok && put.value === "superseded") put = await restoreTag(target, plan, write, signal);
+    const { planned } = write;
+    if (planned === plan.root) continue;
+    const put = await putPart(target, plan, write, signal);
     if (!put.ok) return put;
+    // A child that was missing did not belong to an image at the target, so no deletion takes it along.
+    if (!isAccessory(planned) || put.value === "deleted") settled.add(planned);
   }
   // The accessories are listed before the tag appears, so a signed image is never seen unsigned.
   const subject = plan.root.manifest.subject?.digest;
@@ -129,32 +138,39 @@ export async function putManifests(
   if (!listed.ok) return listed;
   const root = writes.find((write) => write.planned === plan.root);
   const put = root === undefined ? ok("done" as const) : await putManifest(target, root, signal);
-  if (!put.ok || put.value === "superseded") return put;
+  if (!put.ok) return put;
+  if (put.value === "superseded") return ok({ isSuperseded: true, expected: [] });
   // If the root is an accessory itself, it can be listed only once it exists.
   const own = subjects.filter((digest) => digest === subject);
   const added = await listReferrers(target, { plan, subjects: own }, signal);
-  return added.ok ? put : added;
+  if (!added.ok) return added;
+  const isChecked = root !== undefined && (target.existing ?? "rewrite") !== "rewrite";
+  const expected = isChecked ? plan.manifests.filter((planned) => !settled.has(planned)) : [];
+  return ok({ isSuperseded: false, expected: expected.map((each) => writeOf(target, plan, each)) });
 }
 
 /**
- * A target that deletes an image also leaves tombstones for its accessory tags. If the source has tagged
- * the image again since, and so brings it back, they must not strip it of its signatures.
+ * Pushes a child or an accessory. A target that deletes an image also leaves tombstones for its accessory
+ * tags, and they must not strip the image of its signatures when the source brings it back. Returns
+ * `deleted` if the image is there, because the accessory was then deleted on purpose.
  */
-async function restoreTag(
+async function putPart(
   target: CopyTarget,
   { root }: CopyPlan,
   write: ManifestWrite,
   signal: AbortSignal | undefined,
-): Promise<Result<"done" | "superseded", RemoteFailure>> {
-  if ((root.content.tagVersion ?? 0) <= (write.tagVersion ?? 0)) return ok("superseded");
+): Promise<Result<"done" | "superseded" | "deleted", RemoteFailure>> {
+  const put = await putManifest(target, write, signal);
+  if (!put.ok || put.value === "done") return put;
   const image = await readState(target, { type: "digest", digest: root.digest }, signal);
-  // If the image is there, the accessory was deleted on purpose.
-  if (image.ok) return ok("superseded");
+  if (image.ok) return ok("deleted");
   if (image.error.code !== "not-found") return image;
+  // An older tag may have been deleted too, so its accessory waits until the target has accepted it.
+  if ((root.content.tagVersion ?? 0) <= (write.tagVersion ?? 0)) return put;
   return await putManifest(target, { ...write, tagVersion: undefined }, signal);
 }
 
-async function putManifest(
+export async function putManifest(
   { repository }: CopyTarget,
   { planned, reference, tagVersion, pushedMs }: ManifestWrite,
   signal: AbortSignal | undefined,
@@ -166,7 +182,7 @@ async function putManifest(
 }
 
 /** Adds the subjects' planned referrers to their fallback tags, if the target needs those. */
-async function listReferrers(
+export async function listReferrers(
   { repository }: CopyTarget,
   { plan, subjects }: { readonly plan: CopyPlan; readonly subjects: readonly Digest[] },
   signal: AbortSignal | undefined,

@@ -278,6 +278,10 @@ async function addTagged(draft: Draft, tags: readonly Tag[]): Promise<Result<nul
   return ok(null);
 }
 
+export function isAccessory({ tag, manifest }: PlannedManifest): boolean {
+  return tag !== null || manifest.subject !== null;
+}
+
 /** Returns the blobs that the manifests reference, without duplicates. */
 export function blobsOf(manifests: readonly PlannedManifest[]): Descriptor[] {
   const blobs = new Map<Digest, Descriptor>();

@@ -6,6 +6,7 @@ import { err, ok } from "@sampan/env";
 import type { Digest } from "../../model/index.ts";
 import { type BlobOutcome, type CopyObserver, copyBlobs } from "./copy-blobs.ts";
 import { type CopyFailure, failedAt } from "./copy-failure.ts";
+import { restoreLost } from "./copy-lost.ts";
 import { findWrites, putManifests } from "./copy-manifests.ts";
 import { blobsOf, type CopySource, planCopy } from "./copy-plan.ts";
 import type { CopyTarget } from "./copy-target.ts";
@@ -51,9 +52,11 @@ export async function copyArtifact(
     return ok({ outcome: "kept", ...artifact, manifests: 0, blobs, bytes: 0 });
   }
   const writes = found.value;
-  const needed = blobsOf(writes.filter((write) => !write.isPresent).map((write) => write.planned));
+  const missing = writes.filter((write) => !write.isPresent).map((write) => write.planned);
+  const needed = blobsOf(missing);
   observer.planned(needed, writes.length);
-  const tally = await copyBlobs({ source, target, observer, plan }, needed);
+  const copying = { source, target, observer, plan };
+  const tally = await copyBlobs(copying, needed);
   if (!tally.ok) return failedAt("target", tally.error);
   if (source.verifyTag === true && writes.length > 0) {
     const verified = await verifyTag(source, plan.requested);
@@ -61,15 +64,17 @@ export async function copyArtifact(
   }
   const put = await putManifests(target, { plan, writes }, source.signal);
   if (!put.ok) return failedAt("target", put.error);
+  const restored = await restoreLost(copying, put.value.expected);
+  if (!restored.ok) return failedAt("target", restored.error);
   const { bytes, ...blobs } = tally.value;
-  const manifests = writes.filter((write) => !write.isPresent).length;
+  const manifests = new Set([...missing, ...restored.value.manifests]).size;
   const outcome = manifests === 0 ? "present" : "copied";
   return ok({
-    outcome: put.value === "superseded" ? "kept" : outcome,
+    outcome: put.value.isSuperseded ? "kept" : outcome,
     ...artifact,
     manifests,
     blobs,
-    bytes,
+    bytes: bytes + restored.value.bytes,
   });
 }
 

@@ -32,6 +32,7 @@ import {
 } from "../../../meta/testing/meta-world.ts";
 import { deleteRepository } from "../../projects/repository-deletion.store.ts";
 import { createArtifactContent } from "../artifact-content.ts";
+import { deleteArtifact } from "../deletion/artifact-removal.store.ts";
 import { copyArtifact } from "./artifact-copy.api.ts";
 
 const from = repository("library/from");
@@ -176,4 +177,25 @@ test("a source that is deleted on the way leaves a copy that is whole or has no 
     });
   }
   assert.ok(outcomes.has("copied") && outcomes.size > 1, [...outcomes].join());
+});
+
+test("a target's artifact that is deleted on the way never comes back without its signature", async () => {
+  const outcomes = new Set<string>();
+  for (let at = 0; at < 6; at += 1) {
+    await withMeta({}, async (meta) => {
+      await pushSource(meta);
+      value(await copyWith(meta, meta.calm));
+      // The tags keep the children, so the index can be pushed again.
+      value(await pushManifest(meta.calm, to, amd, ["amd"]));
+      value(await pushManifest(meta.calm, to, arm, ["arm"]));
+      const store = interrupted(meta.calm, at, () =>
+        deleteArtifact(meta.calm, { repository: to, digest: index.digest, actor: "x", nowMs }),
+      );
+      const done = await copyWith(meta, store);
+      if (done.ok) assert.equal(await copied(meta), whole.length, `before transaction ${at}`);
+      assert.equal((await isNamed(meta)) !== null, done.ok);
+      outcomes.add(done.ok ? "copied" : done.error.code);
+    });
+  }
+  assert.ok(outcomes.has("copied"));
 });

@@ -61,7 +61,20 @@ export async function copyArtifact(
     const emptied = await finishDeletion(deps.store, copy.to);
     if (!emptied.ok) return emptied;
   }
-  const progress: Progress = { plan: await planCopy(deps.store, copy), copied: new Set() };
+  const plan = await planCopy(deps.store, copy);
+  const done = await copyRest(deps, copy, { plan, copied: new Set() });
+  if (!done.ok || plan.size === 1) return done;
+  // Retention may have deleted the target's artifact meanwhile, together with what was copied before it.
+  const kept = await withSnapshot(deps.store, (at) => presentOf(at, copy.to, [...plan.keys()]));
+  return kept.includes(copy.digest) ? copyRest(deps, copy, { plan, copied: new Set(kept) }) : done;
+}
+
+/** Copies the artifact itself last, so that it is never seen without its signatures. */
+async function copyRest(
+  deps: CopyDeps,
+  copy: ArtifactCopy,
+  progress: Progress,
+): Promise<Result<null, CopyFailure>> {
   const others = [...progress.plan.keys()].filter((digest) => digest !== copy.digest);
   for (const digest of [...others, copy.digest]) {
     const done = await copyTree(deps, copy, digest, progress);

@@ -26,7 +26,7 @@ export function preferringLocal(
 ): RemoteRepository {
   const heads = new Map<string, ReturnType<RemoteRepository["headManifest"]>>();
   const headManifest = (reference: Reference, signal?: AbortSignal) => {
-    const head = heads.get(formatReference(reference)) ?? remote.headManifest(reference, signal);
+    const head = remote.headManifest(reference, signal);
     heads.set(formatReference(reference), head);
     return head;
   };
@@ -34,7 +34,9 @@ export function preferringLocal(
     ...remote,
     headManifest,
     async getManifest(reference, signal) {
-      const head = reference.type === "tag" ? await headManifest(reference, signal) : null;
+      const latest = heads.get(formatReference(reference));
+      const head =
+        reference.type === "tag" ? await (latest ?? headManifest(reference, signal)) : null;
       if (head?.ok === false && [404, 429].includes(head.error.status)) return head;
       const { mediaType: _, size: __, ...state } = head?.ok ? head.value : noHead;
       const digest = reference.type === "digest" ? reference.digest : state.digest;
