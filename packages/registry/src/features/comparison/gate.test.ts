@@ -6,18 +6,43 @@ import { withSnapshot } from "../../meta/snapshot.ts";
 import { repository, testImage } from "../../meta/testing/meta-world.ts";
 import { encodeFile, encodeRow, partName, runName } from "../journal/format.ts";
 import { journalState } from "../journal/tables.store.ts";
+import { settleLoss } from "../lost-commits/decision.ts";
+import { lostCommits } from "../lost-commits/lost-commits.health.ts";
 import { lostPurges } from "./tables.store.ts";
 import { app, good, hourMs, leaked, type Scene, scenario } from "./testing/scene.ts";
 
-scenario("without a comparison, older manifests are refused for five minutes", async (s) => {
+scenario("without a listing, older manifests are refused until the loss is accepted", async (s) => {
   await s.lose(() => s.purge(leaked));
   assert.deepEqual([await s.waitMs(), await s.waitMs()], [5_000, 0]);
   const justPushed = await s.hides(good, Number.MAX_SAFE_INTEGER);
   assert.deepEqual([await s.hides(leaked), justPushed], ["undecided", false]);
+  await s.env.clock.sleep(24 * hourMs);
+  assert.equal(await s.hides(leaked), "undecided");
+  await settleLoss(s.env, s);
+  assert.deepEqual([await s.hides(good), await s.mayRepair(leaked)], [false, false]);
+});
+
+scenario("a loss that is accepted at once gives the listing five minutes to move", async (s) => {
+  await s.lose(() => s.purge(leaked));
+  await settleLoss(s.env, s);
+  assert.equal(await s.hides(leaked), "undecided");
   await s.env.clock.sleep(299_000);
   assert.equal(await s.hides(leaked), "undecided");
   await s.env.clock.sleep(2_000);
-  assert.deepEqual([await s.hides(good), await s.mayRepair(leaked)], [false, false]);
+  assert.equal(await s.hides(good), false);
+});
+
+scenario("the finding explains the refusals for as long as they last", async (s) => {
+  await s.lose(async () => {
+    await s.purge(leaked);
+    await s.push(testImage("lost"), "lost");
+  });
+  const { signal } = new AbortController();
+  const explains = async () =>
+    (await lostCommits.run(s, signal)).map((it) => it.message.includes("503"));
+  assert.deepEqual(await explains(), [true]);
+  await s.compare();
+  assert.deepEqual(await explains(), [false]);
 });
 
 for (const fault of ["fails", "hangs"]) {
@@ -44,7 +69,7 @@ for (const fault of ["fails", "hangs"]) {
 }
 
 /**
- * Adds 20 files to the journal, which take a minute each. The purged manifest comes after the first half,
+ * Adds 20 files to the journal, which take a minute each, one after the other. The purged manifest comes after the first half,
  * whose rows are from before the cut. Returns what the gate does in each minute with the first repository,
  * the purged manifest and the last repository, without repetitions.
  */
@@ -69,8 +94,12 @@ async function listSlowly(s: Scene, fails: (file: number) => boolean): Promise<s
     await sideFiles.write("journal", partName(run, at), encodeFile(partName(run, at), lines));
   }
   const { read } = sideFiles;
+  let freeMs = 0;
   sideFiles.read = async (folder, name) => {
-    if (files.includes(name)) await clock.sleep(60_000);
+    if (files.includes(name)) {
+      freeMs = Math.max(freeMs, clock.monotonic()) + 60_000;
+      await clock.sleep(freeMs - clock.monotonic());
+    }
     if (fails(files.indexOf(name))) throw new IoError("io", "unreadable");
     return read(folder, name);
   };
@@ -105,10 +134,15 @@ for (const failures of [0, 1]) {
   );
 }
 
-scenario("pulls resume if a long listing always fails at the same file", async (s) => {
+scenario("a listing that always fails at one file serves only what it has passed", async (s) => {
   const seen = await listSlowly(s, (file) => file === 12);
-  assert.deepEqual(seen.slice(1), ["false hidden undecided", "false hidden false"]);
-  assert.deepEqual(await s.has(leaked), [true]);
+  assert.deepEqual(seen.slice(1), ["false hidden undecided"]);
+  await settleLoss(s.env, s);
+  const shown = { digest: good.digest, pushedMs: 0 };
+  const last = await withSnapshot(s.store, async (it) =>
+    s.gate.hides(it, repository("library/z9"), shown),
+  );
+  assert.deepEqual([last, await s.hides(leaked)], [false, "undecided"]);
 });
 
 scenario("a purge that an unfinished listing has found stays refused", async (s) => {
@@ -117,6 +151,7 @@ scenario("a purge that an unfinished listing has found stays refused", async (s)
   await s.store.transact(async (it) => lostPurges.put(it, of, { deletedMs: 0, projectIds: [1] }));
   assert.equal(await s.hides(good), "undecided");
   await s.env.clock.sleep(hourMs);
+  await settleLoss(s.env, s);
   assert.deepEqual([await s.hides(good), await s.hides(leaked)], [false, "undecided"]);
 });
 

@@ -1,7 +1,7 @@
 // Keeps /v2/ requests away from images that lost commits had purged, until they are purged again. Requests
 // wait only in the first seconds, which is usually enough. After that, an older manifest is refused until the
-// listing of the purges has passed it, or is stuck: an unreadable journal must not stop pulls for ever.
-// Once the list is complete, only its manifests are hidden.
+// listing of the purges has passed it. If the journal cannot be read, only an administrator can end that, by
+// accepting the loss. Once the list is complete, only its manifests are hidden.
 //
 // Hot path. A new epoch replaces the gate, so once it has found no purges left, it never reads again.
 
@@ -31,7 +31,7 @@ type Shown = Pick<ManifestStat, "digest" | "origin" | "pushedMs">;
 const pollMs = 250;
 /** It counts from the first request that waits, and is the same for all later ones. */
 const waitMsMax = 5_000;
-/** Pulls resume if the listing has not moved for this long, or has not begun. */
+/** Once the loss is accepted, pulls resume if the listing has not moved for this long. */
 const stuckMs = 5 * 60_000;
 
 type Closed = "never" | "not-now" | "all" | "listed";
@@ -39,7 +39,7 @@ type Closed = "never" | "not-now" | "all" | "listed";
 export function createPurgeGate({ clock, log }: Env, store: Store): PurgeGate {
   let isOpen = false;
   let untilMs = Number.POSITIVE_INFINITY;
-  let position: { readonly key: string; readonly sinceMs: number; isStuck: boolean } | undefined;
+  let position: { readonly key: string; readonly sinceMs: number; isLogged: boolean } | undefined;
   /** Concurrent requests share one read. */
   let reading: Promise<Closed> | null = null;
 
@@ -61,13 +61,13 @@ export function createPurgeGate({ clock, log }: Env, store: Store): PurgeGate {
     }
   }
 
-  function isMoving(key: string): boolean {
-    if (position?.key !== key) position = { key, sinceMs: clock.monotonic(), isStuck: false };
-    if (!position.isStuck && clock.monotonic() >= position.sinceMs + stuckMs) {
-      position.isStuck = true;
+  function isGivenUp(key: string, { loss }: Epoch): boolean {
+    if (position?.key !== key) position = { key, sinceMs: clock.monotonic(), isLogged: false };
+    if (loss !== null || clock.monotonic() < position.sinceMs + stuckMs) return false;
+    if (!position.isLogged)
       log.warn("pulls resume before the lost purges are listed, so a purged image may be served");
-    }
-    return !position.isStuck;
+    position.isLogged = true;
+    return true;
   }
 
   async function hides(reader: Reader, repository: RepositoryName, shown: Shown): Promise<Hidden> {
@@ -81,13 +81,13 @@ export function createPurgeGate({ clock, log }: Env, store: Store): PurgeGate {
     if (comparison?.phase !== "finding") return comparison?.phase === "purging" && isListed;
     // An unfinished list still has the manifests that were pushed again.
     if (isListed) return "undecided";
-    const { after, reread = "" } = comparison;
+    const { after } = comparison;
     if (digests.every((each) => keyOf({ type: "manifest", repository, digest: each }) <= after))
       return false;
     const epoch = await readEpoch(reader);
     // An eStargz copy can be newer than the loss although its original is not.
     const isNew = digests.length === 1 && pushedMs > (epoch.keepsBeforeMs ?? pushedMs);
-    return hasLostChanges(epoch) && !isNew && isMoving(after + reread) && "undecided";
+    return hasLostChanges(epoch) && !isNew && !isGivenUp(after, epoch) && "undecided";
   }
 
   return {

@@ -35,7 +35,7 @@ export interface LostRows {
 }
 
 export interface LostPage {
-  /** May be empty, so that a long stretch of other rows, also before `after`, shows as progress. */
+  /** May be empty, so that a long stretch of other rows shows as progress. */
   readonly rows: readonly Row[];
   /** No later page has a row up to this key. */
   readonly lastKey: string;

@@ -91,13 +91,9 @@ export async function listPurges(
   for await (const { rows, lastKey } of lost.pages(comparison.after, withEarlier, isTrusted)) {
     signal.throwIfAborted();
     const purged = rows.filter(isPurged);
+    if (lastKey <= comparison.after) continue;
     if (purged.length === 0 && env.clock.monotonic() < dueMs) continue;
     dueMs = env.clock.monotonic() + progressEveryMs;
-    if (lastKey <= comparison.after) {
-      if (lastKey > (comparison.reread ?? ""))
-        await advance(deps.store, comparison, async () => ({ reread: lastKey }));
-      continue;
-    }
     const found = await withSnapshot(deps.store, (reader) =>
       Promise.all(purged.map((row) => findPurge(reader, row, cut))),
     );
@@ -105,7 +101,7 @@ export async function listPurges(
       for (const each of found) {
         if (each !== null) lostPurges.put(transaction, each.of, each.purge);
       }
-      return { after: lastKey, reread: undefined };
+      return { after: lastKey };
     });
   }
   if (lost.hasFaults())

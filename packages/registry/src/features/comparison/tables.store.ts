@@ -30,11 +30,6 @@ export interface Comparison {
   readonly phase: "unasked" | "finding" | "purging" | "comparing";
   /** The `keyOf` of the last row that the phase has handled. */
   readonly after: string;
-  /**
-   * A listing that resumes must read its way back to `after`. This is the furthest key that one has reached
-   * since `after` moved, so attempts that keep failing at one file soon show no progress.
-   */
-  readonly reread?: string | undefined;
   /** The events up to this one have been searched for new pushes. */
   readonly seq: number;
 }

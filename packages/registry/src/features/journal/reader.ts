@@ -1,4 +1,4 @@
-// Reads the state that the journal describes. It holds one part of each run in memory.
+// Reads the state that the journal describes. It decodes one part of each run at a time.
 
 import type { SideFiles } from "../../blobs/side-files.ts";
 import { type JournalEntry, keyOf, type Row } from "./entries.core.ts";
@@ -16,6 +16,9 @@ import {
 } from "./format.ts";
 import { acrossBranches, afterFill, newerRow } from "./precedence.core.ts";
 import { type BranchIndex, laterTs } from "./state.core.ts";
+
+/** With fewer, a pass over a journal in S3 would mostly wait for its requests. */
+const partsAhead = 8;
 
 export interface JournalFault {
   readonly file: string;
@@ -142,7 +145,10 @@ async function openForReading(
 
 /** Returns no lines for a torn or missing file. */
 export async function readFile<Value>(source: Source, file: string): Promise<Value[]> {
-  const bytes = await source.sideFiles.read("journal", file);
+  return linesOf(source, file, await source.sideFiles.read("journal", file));
+}
+
+function linesOf<Value>(source: Source, file: string, bytes: Uint8Array | null): Value[] {
   const decoded = bytes && decodeFile<Value>(file, bytes);
   if (decoded === null) source.onFault({ file, problem: bytes === null ? "missing" : "torn" });
   return decoded?.lines ?? [];
@@ -151,8 +157,16 @@ export async function readFile<Value>(source: Source, file: string): Promise<Val
 /** Yields the newest row of each object in some runs of one branch. */
 export function readParts(source: Source, parts: readonly string[]): AsyncGenerator<Row> {
   async function* readRun(run: string): AsyncGenerator<Row> {
-    for (const part of parts) {
-      if (part.startsWith(run)) yield* (await readFile<Line>(source, part)).map(decodeRow);
+    const own = parts.filter((part) => part.startsWith(run));
+    const reads: Promise<Uint8Array | null>[] = [];
+    for (const [at, part] of own.entries()) {
+      for (const next of own.slice(at + reads.length, at + partsAhead)) {
+        const read = source.sideFiles.read("journal", next);
+        // A failure is thrown in its turn, unless the caller stops before that.
+        read.catch(() => undefined);
+        reads.push(read);
+      }
+      yield* linesOf<Line>(source, part, (await reads.shift()) ?? null).map(decodeRow);
     }
   }
   return merge([...new Set(parts.map(runOf))].map(readRun), newerRow);

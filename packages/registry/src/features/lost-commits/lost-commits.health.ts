@@ -4,6 +4,7 @@ import type { HealthCheck } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
 import { problemOf, readHold } from "../../meta/hold.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import { comparisons } from "../comparison/tables.store.ts";
 import { epochLimit } from "./watch-state.core.ts";
 
 const remedy =
@@ -11,6 +12,14 @@ const remedy =
   "and storage settings (see `sampan docs recovery`). Start them, and repeat recent changes to " +
   "accounts, permissions, labels and rules. The hold ends by itself if the journal shows that nothing " +
   "important is missing. Otherwise give up the rest with `sampan store accept-loss`.";
+
+const listing =
+  " Pulls of older images get 503 until the registry has searched the journal for lost purges.";
+
+const listingRemedy =
+  "That takes about a minute for a million images. If the log says that the comparison with the journal " +
+  "fails, correct the cause. Or run `sampan store accept-loss`: pulls then resume once the search has " +
+  "been stuck for 5 minutes, even of an image that a lost commit had deleted permanently. ";
 
 export const lostCommits: HealthCheck<{ readonly store: Store }> = {
   name: "store-lost-commits",
@@ -20,7 +29,11 @@ export const lostCommits: HealthCheck<{ readonly store: Store }> = {
   remedy,
   async run({ store }) {
     const loss = (await withSnapshot(store, readHold)).find(({ kind }) => kind === "loss");
-    return loss === undefined ? [] : [{ object: "metadata store", ...problemOf(loss), remedy }];
+    if (loss === undefined) return [];
+    const problem = { object: "metadata store", ...problemOf(loss), remedy };
+    const comparison = await withSnapshot(store, (reader) => comparisons.get(reader, null));
+    if (comparison?.phase !== "finding") return [problem];
+    return [{ ...problem, message: problem.message + listing, remedy: listingRemedy + remedy }];
   },
 };
 
