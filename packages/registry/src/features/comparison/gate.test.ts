@@ -69,9 +69,9 @@ for (const fault of ["fails", "hangs"]) {
 }
 
 /**
- * Adds 20 files to the journal, which take a minute each, one after the other. The purged manifest comes after the first half,
- * whose rows are from before the cut. Returns what the gate does in each minute with the first repository,
- * the purged manifest and the last repository, without repetitions.
+ * Adds 20 files to the journal, which take a minute each, one after the other. The purged manifest comes
+ * after the first half, whose rows are from before the cut. Returns what the gate does in each minute with the
+ * first repository, the purged manifest and the last repository, without repetitions.
  */
 async function listSlowly(s: Scene, fails: (file: number) => boolean): Promise<string[]> {
   await s.lose(() => s.purge(leaked));
