@@ -17,9 +17,9 @@ const listing =
   " Pulls of older images get 503 until the registry has searched the journal for lost purges.";
 
 const listingRemedy =
-  "That takes about a minute for a million images. If the log says that the comparison with the journal " +
-  "fails, correct the cause. Or run `sampan store accept-loss`: pulls then resume once the search has " +
-  "been stuck for 5 minutes, even of an image that a lost commit had deleted permanently. ";
+  " The search for lost purges takes about a minute for a million images. If the log says that the " +
+  "comparison with the journal fails, correct the cause. Accepting the loss also lets pulls resume, once " +
+  "the search has been stuck for 5 minutes, but a purged image may then be served.";
 
 export const lostCommits: HealthCheck<{ readonly store: Store }> = {
   name: "store-lost-commits",
@@ -33,7 +33,7 @@ export const lostCommits: HealthCheck<{ readonly store: Store }> = {
     const problem = { object: "metadata store", ...problemOf(loss), remedy };
     const comparison = await withSnapshot(store, (reader) => comparisons.get(reader, null));
     if (comparison?.phase !== "finding") return [problem];
-    return [{ ...problem, message: problem.message + listing, remedy: listingRemedy + remedy }];
+    return [{ ...problem, message: problem.message + listing, remedy: remedy + listingRemedy }];
   },
 };
 
