@@ -108,6 +108,7 @@ export type { TagState } from "./tag-version.ts";
 export {
   causeHeader,
   copyOfHeader,
+  ifStoredHeader,
   isNewerTagState,
   parseTagVersion,
   pushTimeHeader,

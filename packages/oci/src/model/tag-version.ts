@@ -8,6 +8,7 @@ export const tagAgeMinHeader = "sampan-tag-age-min";
 export const tagAgeMaxHeader = "sampan-tag-age-max";
 export const pushTimeHeader = "sampan-push-time";
 export const seenPushesHeader = "sampan-seen-pushes";
+export const ifStoredHeader = "sampan-if-stored";
 export const causeHeader = "sampan-cause";
 export const copyOfHeader = "sampan-copy-of";
 

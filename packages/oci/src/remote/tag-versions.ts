@@ -45,6 +45,10 @@
 // If the name is `TAG-esgz` and no stored tag, that response has no version. It has `Sampan-Copy-Of`, with
 // the digest of the image whose eStargz copy it is (distribution/conversion.ts).
 //
+// The deletion of an image leaves tombstones for its accessory tags, which look like deliberate ones once the
+// image is back. So a PUT that counts on those tags has `Sampan-If-Stored: true`, which 0.5.0 ignores. If the
+// repository no longer has the manifest, it gets MANIFEST_BLOB_UNKNOWN and changes nothing.
+//
 // A PUT or DELETE may have `Sampan-Cause: import`, or `Sampan-Cause: replication N` with the ID of the
 // sender's execution. It only labels the change in the tag's history and in the recycle bin.
 //
@@ -85,6 +89,8 @@ export interface TagWriteOptions {
   readonly ageMsMin?: number | undefined;
   /** The times of the pushes that the author of a deletion had seen. */
   readonly seenPushesMs?: readonly number[] | undefined;
+  /** If true, the push fails unless the repository already has the manifest. */
+  readonly ifStored?: boolean | undefined;
   /** The value of the `Sampan-Cause` header. */
   readonly cause?: string | undefined;
 }

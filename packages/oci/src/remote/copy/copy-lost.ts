@@ -1,12 +1,12 @@
 // The target's retention can delete an image with its children and accessories during a copy, after the copy
 // has found them there. The push of the root then brings back only the root, so the rest is checked again.
+// A tombstone that appears meanwhile stands: a registry that has tombstones refuses that push instead.
 
 import { ok, type Result } from "@sampan/env";
 import type { Reference } from "../../model/index.ts";
-import type { RemoteRepository } from "../remote.ts";
 import type { RemoteFailure } from "../requests/failure.ts";
 import { type Copying, copyBlobs } from "./copy-blobs.ts";
-import { listReferrers, type ManifestWrite, putManifest } from "./copy-manifests.ts";
+import { type Expected, listReferrers, putManifest, putOverTombstone } from "./copy-manifests.ts";
 import { blobsOf, type CopyPlan, isAccessory, type PlannedManifest } from "./copy-plan.ts";
 
 type Planned = Copying & { readonly plan: CopyPlan };
@@ -19,7 +19,7 @@ interface Restored {
 /** Call it after the push of the root. Pushes those of `expected` that the target lacks. */
 export async function restoreLost(
   copying: Planned,
-  expected: readonly ManifestWrite[],
+  expected: readonly Expected[],
 ): Promise<Result<Restored, RemoteFailure>> {
   const { source, target, plan } = copying;
   const { signal } = source;
@@ -29,10 +29,7 @@ export async function restoreLost(
   const tally = await copyBlobs(copying, blobsOf(manifests));
   if (!tally.ok) return tally;
   for (const write of lost) {
-    let put = await putManifest(target, write, signal);
-    // The deletion of the image has left a tombstone for this tag.
-    if (put.ok && put.value === "superseded")
-      put = await putManifest(target, { ...write, tagVersion: undefined }, signal);
+    const put = await (write.isBlocked ? putOverTombstone : putManifest)(target, write, signal);
     if (!put.ok) return put;
   }
   const subjects = [
@@ -44,21 +41,23 @@ export async function restoreLost(
 
 async function findLost(
   { source, target, plan }: Planned,
-  expected: readonly ManifestWrite[],
-): Promise<ManifestWrite[]> {
-  const lacks = async (repository: RemoteRepository, reference: Reference) => {
-    const head = await repository.headManifest(reference, source.signal);
+  expected: readonly Expected[],
+): Promise<Expected[]> {
+  const isMissing = async (reference: Reference) => {
+    const head = await target.repository.headManifest(reference, source.signal);
     return !head.ok && head.error.code === "not-found";
   };
-  const lost: ManifestWrite[] = [];
+  // The source may have deleted or replaced a signature meanwhile.
+  const isCurrent = async ({ planned, reference }: Expected) => {
+    const head = await source.repository.headManifest(reference, source.signal);
+    return head.ok && (head.value.digest ?? planned.digest) === planned.digest;
+  };
+  const lost: Expected[] = [];
   for (const write of expected) {
-    if (!(await lacks(target.repository, write.reference))) continue;
-    // The source may have deleted a signature meanwhile, and replicated that.
-    const isRevoked =
-      isAccessory(write.planned) && (await lacks(source.repository, write.reference));
-    if (!isRevoked) lost.push(write);
+    if (!(await isMissing(write.reference))) continue;
+    if (!isAccessory(write.planned) || (await isCurrent(write))) lost.push(write);
   }
   if (lost.length === 0) return lost;
   // A deletion after the push of the root stands.
-  return (await lacks(target.repository, { type: "digest", digest: plan.root.digest })) ? [] : lost;
+  return (await isMissing({ type: "digest", digest: plan.root.digest })) ? [] : lost;
 }

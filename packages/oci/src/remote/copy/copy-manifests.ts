@@ -8,6 +8,7 @@ import {
   type Reference,
   requiredManifests,
 } from "../../model/index.ts";
+import { referrersTag } from "../distribution/referrers.ts";
 import { updateReferrersTag } from "../distribution/referrers-tag.ts";
 import type { RemoteFailure } from "../requests/failure.ts";
 import { isSuperseded, type WriteState } from "../tag-versions.ts";
@@ -26,18 +27,31 @@ export interface ManifestWrite {
 /** What the target has under a reference. `outdated` needs a new version or push time. */
 type Comparison = "missing" | "present" | "outdated" | "kept";
 
+export interface FoundWrites {
+  readonly writes: readonly ManifestWrite[];
+  /** True if the writes count on accessory tags that a deletion of the root would take along. */
+  readonly ifStored: boolean;
+}
+
 /** Returns `kept` if the root's tag must stay as it is. */
 export async function findWrites(
   target: CopyTarget,
   plan: CopyPlan,
   signal: AbortSignal | undefined,
-): Promise<Result<ManifestWrite[] | "kept", RemoteFailure>> {
+): Promise<Result<FoundWrites | "kept", RemoteFailure>> {
   if ((target.existing ?? "rewrite") === "rewrite") {
-    return ok(plan.manifests.map((planned) => writeOf(target, plan, planned)));
+    const writes = plan.manifests.map((planned) => writeOf(target, plan, planned));
+    return ok({ writes, ifStored: false });
   }
   const root = await compare(target, writeOf(target, plan, plan.root), signal);
   if (!root.ok) return root;
   if (root.value === "kept") return ok("kept");
+  const byDigest = { type: "digest", digest: plan.root.digest } as const;
+  const ifStored =
+    root.value !== "present" &&
+    target.carryTagVersion === true &&
+    plan.manifests.some(({ tag }) => tag !== null) &&
+    (await readState(target, byDigest, signal)).ok;
   const writes: ManifestWrite[] = [];
   const hasChildren = target.assumeChildren === true && root.value !== "missing";
   const children = hasChildren ? requiredManifests(plan.root.manifest) : [];
@@ -52,7 +66,7 @@ export async function findWrites(
     const isListed = planned === plan.root || planned.tag !== null;
     if (found.value === "outdated" && isListed) writes.push({ ...write, isPresent: true });
   }
-  return ok(writes);
+  return ok({ writes, ifStored });
 }
 
 function writeOf(target: CopyTarget, plan: CopyPlan, planned: PlannedManifest): ManifestWrite {
@@ -109,26 +123,30 @@ async function readState(
   return await repository.getManifest(reference, signal);
 }
 
+/** A child or an accessory that the target must have once the root is written. */
+export interface Expected extends ManifestWrite {
+  /** True if it was refused because of a tombstone from the deletion of its image. */
+  readonly isBlocked: boolean;
+}
+
 export interface ManifestsPut {
   /** True if the target has a newer version of the root's tag. */
   readonly isSuperseded: boolean;
-  /** What the target must still have now that the root is written. Empty if it was not written. */
-  readonly expected: readonly ManifestWrite[];
+  /** Empty if the root was not written. */
+  readonly expected: readonly Expected[];
 }
 
 export async function putManifests(
   target: CopyTarget,
-  { plan, writes }: { readonly plan: CopyPlan; readonly writes: readonly ManifestWrite[] },
+  { plan, writes, ifStored }: FoundWrites & { readonly plan: CopyPlan },
   signal: AbortSignal | undefined,
 ): Promise<Result<ManifestsPut, RemoteFailure>> {
-  const settled = new Set([plan.root]);
+  const outcomes = new Map<PlannedManifest, PartOutcome>();
   for (const write of writes) {
-    const { planned } = write;
-    if (planned === plan.root) continue;
+    if (write.planned === plan.root) continue;
     const put = await putPart(target, plan, write, signal);
     if (!put.ok) return put;
-    // A child that was missing did not belong to an image at the target, so no deletion takes it along.
-    if (!isAccessory(planned) || put.value === "deleted") settled.add(planned);
+    outcomes.set(write.planned, put.value);
   }
   // The accessories are listed before the tag appears, so a signed image is never seen unsigned.
   const subject = plan.root.manifest.subject?.digest;
@@ -137,46 +155,84 @@ export async function putManifests(
   const listed = await listReferrers(target, { plan, subjects: others }, signal);
   if (!listed.ok) return listed;
   const root = writes.find((write) => write.planned === plan.root);
-  const put = root === undefined ? ok("done" as const) : await putManifest(target, root, signal);
-  if (!put.ok) return put;
-  if (put.value === "superseded") return ok({ isSuperseded: true, expected: [] });
+  const put = root && (await putManifest(target, { ...root, ifStored }, signal));
+  if (put?.ok === false) return put;
+  if (put?.value === "superseded") return ok({ isSuperseded: true, expected: [] });
   // If the root is an accessory itself, it can be listed only once it exists.
   const own = subjects.filter((digest) => digest === subject);
   const added = await listReferrers(target, { plan, subjects: own }, signal);
   if (!added.ok) return added;
   const isChecked = root !== undefined && (target.existing ?? "rewrite") !== "rewrite";
-  const expected = isChecked ? plan.manifests.filter((planned) => !settled.has(planned)) : [];
-  return ok({ isSuperseded: false, expected: expected.map((each) => writeOf(target, plan, each)) });
+  return ok({ isSuperseded: false, expected: isChecked ? expectedOf(target, plan, outcomes) : [] });
 }
+
+function expectedOf(
+  target: CopyTarget,
+  plan: CopyPlan,
+  outcomes: ReadonlyMap<PlannedManifest, PartOutcome>,
+): Expected[] {
+  const tagged = new Set(plan.manifests.flatMap(({ tag, digest }) => (tag === null ? [] : digest)));
+  return plan.manifests.flatMap((planned) => {
+    const outcome = outcomes.get(planned);
+    // The plan has a tagged accessory twice, and its tagged entry stands for both.
+    const isTwin = planned.tag === null && tagged.has(planned.digest);
+    // A child that was missing belonged to no image at the target, so no deletion takes it along.
+    const isNewChild = outcome === "done" && !isAccessory(planned);
+    if (planned === plan.root || isTwin || isNewChild || outcome === "deleted") return [];
+    return { ...writeOf(target, plan, planned), isBlocked: outcome === "blocked" };
+  });
+}
+
+/** `deleted`: the accessory was deleted on purpose. `blocked`: it was deleted with its image. */
+type PartOutcome = "done" | "deleted" | "blocked";
 
 /**
  * Pushes a child or an accessory. A target that deletes an image also leaves tombstones for its accessory
- * tags, and they must not strip the image of its signatures when the source brings it back. Returns
- * `deleted` if the image is there, because the accessory was then deleted on purpose.
+ * tags, and they must not strip the image of its signatures when the source brings it back.
  */
 async function putPart(
   target: CopyTarget,
-  { root }: CopyPlan,
+  { root, manifests }: CopyPlan,
   write: ManifestWrite,
   signal: AbortSignal | undefined,
-): Promise<Result<"done" | "superseded" | "deleted", RemoteFailure>> {
+): Promise<Result<PartOutcome, RemoteFailure>> {
   const put = await putManifest(target, write, signal);
-  if (!put.ok || put.value === "done") return put;
-  const image = await readState(target, { type: "digest", digest: root.digest }, signal);
+  if (!put.ok) return put;
+  if (put.value === "done") return ok("done");
+  const { tag } = write.planned;
+  const { digest } = manifests.find((each) => tag?.startsWith(referrersTag(each.digest))) ?? root;
+  const image = await readState(target, { type: "digest", digest }, signal);
   if (image.ok) return ok("deleted");
   if (image.error.code !== "not-found") return image;
-  // An older tag may have been deleted too, so its accessory waits until the target has accepted it.
-  if ((root.content.tagVersion ?? 0) <= (write.tagVersion ?? 0)) return put;
+  // The root's tag may be refused too, so `restoreLost` pushes this one after the root.
+  if ((root.content.tagVersion ?? 0) <= (write.tagVersion ?? 0)) return ok("blocked");
+  const restored = await putOverTombstone(target, write, signal);
+  return restored.ok ? ok("done") : restored;
+}
+
+/**
+ * The next version wins over the deletion of this same write, but not over a later signature at the source.
+ * The tombstone is higher only if the target had a later write of its own.
+ */
+export async function putOverTombstone(
+  target: CopyTarget,
+  write: ManifestWrite,
+  signal: AbortSignal | undefined,
+): Promise<Result<"done" | "superseded", RemoteFailure>> {
+  const tagVersion = write.tagVersion && write.tagVersion + 1;
+  const put = await putManifest(target, { ...write, tagVersion }, signal);
+  if (!put.ok || put.value === "done") return put;
   return await putManifest(target, { ...write, tagVersion: undefined }, signal);
 }
 
 export async function putManifest(
   { repository }: CopyTarget,
-  { planned, reference, tagVersion, pushedMs }: ManifestWrite,
+  { planned, reference, tagVersion, pushedMs, ifStored }: ManifestWrite & { ifStored?: boolean },
   signal: AbortSignal | undefined,
 ): Promise<Result<"done" | "superseded", RemoteFailure>> {
   const content = { bytes: planned.content.bytes, mediaType: planned.manifest.mediaType };
-  const put = await repository.putManifest(reference, content, signal, { tagVersion, pushedMs });
+  const options = { tagVersion, pushedMs, ifStored };
+  const put = await repository.putManifest(reference, content, signal, options);
   if (put.ok) return ok("done");
   return isSuperseded(put.error) ? ok("superseded") : put;
 }

@@ -4,11 +4,11 @@
 import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import type { Digest } from "../../model/index.ts";
-import { type BlobOutcome, type CopyObserver, copyBlobs } from "./copy-blobs.ts";
+import { type BlobOutcome, type Copying, type CopyObserver, copyBlobs } from "./copy-blobs.ts";
 import { type CopyFailure, failedAt } from "./copy-failure.ts";
 import { restoreLost } from "./copy-lost.ts";
 import { findWrites, putManifests } from "./copy-manifests.ts";
-import { blobsOf, type CopySource, planCopy } from "./copy-plan.ts";
+import { blobsOf, type CopyPlan, type CopySource, planCopy } from "./copy-plan.ts";
 import type { CopyTarget } from "./copy-target.ts";
 
 export interface CopyReport {
@@ -44,6 +44,15 @@ export async function copyArtifact(
     const message = `the ${what} is ${root.digest}, not ${target.reference.digest}`;
     return err({ code: "digest-differs", message });
   }
+  return await writePlan({ source, target, observer, plan }, { isRetry: false });
+}
+
+async function writePlan(
+  copying: Copying & { readonly plan: CopyPlan },
+  { isRetry }: { readonly isRetry: boolean },
+): Promise<Result<CopyReport, CopyFailure>> {
+  const { source, target, observer, plan } = copying;
+  const { root } = plan;
   const found = await findWrites(target, plan, source.signal);
   if (!found.ok) return failedAt("target", found.error);
   const artifact = { digest: root.digest, mediaType: root.manifest.mediaType };
@@ -51,18 +60,21 @@ export async function copyArtifact(
     const blobs = { copied: 0, mounted: 0, present: 0 };
     return ok({ outcome: "kept", ...artifact, manifests: 0, blobs, bytes: 0 });
   }
-  const writes = found.value;
+  const { writes } = found.value;
+  const ifStored = found.value.ifStored && !isRetry;
   const missing = writes.filter((write) => !write.isPresent).map((write) => write.planned);
   const needed = blobsOf(missing);
   observer.planned(needed, writes.length);
-  const copying = { source, target, observer, plan };
   const tally = await copyBlobs(copying, needed);
   if (!tally.ok) return failedAt("target", tally.error);
   if (source.verifyTag === true && writes.length > 0) {
     const verified = await verifyTag(source, plan.requested);
     if (!verified.ok) return failedAt("source", verified.error);
   }
-  const put = await putManifests(target, { plan, writes }, source.signal);
+  const put = await putManifests(target, { plan, writes, ifStored }, source.signal);
+  // The target has deleted the image meanwhile, so its accessories must be copied too.
+  if (ifStored && !put.ok && put.error.errors.some(({ code }) => code === "MANIFEST_BLOB_UNKNOWN"))
+    return await writePlan(copying, { isRetry: true });
   if (!put.ok) return failedAt("target", put.error);
   const restored = await restoreLost(copying, put.value.expected);
   if (!restored.ok) return failedAt("target", restored.error);

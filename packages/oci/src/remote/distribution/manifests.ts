@@ -12,6 +12,7 @@ import {
   damagedHeader,
   digestAlgorithm,
   formatReference,
+  ifStoredHeader,
   manifestBytesMax,
   manifestMediaTypes,
   parseDigest,
@@ -195,6 +196,7 @@ function versionHeaders({
   pushedMs,
   ageMsMin,
   seenPushesMs,
+  ifStored,
   cause,
 }: TagWriteOptions): Record<string, string> {
   return {
@@ -202,6 +204,7 @@ function versionHeaders({
     ...(pushedMs === undefined ? {} : { [pushTimeHeader]: String(pushedMs) }),
     ...(ageMsMin === undefined ? {} : { [tagAgeMinHeader]: String(ageMsMin) }),
     ...(seenPushesMs === undefined ? {} : { [seenPushesHeader]: seenPushesMs.join(",") }),
+    ...(ifStored === true ? { [ifStoredHeader]: "true" } : {}),
     ...(cause === undefined ? {} : { [causeHeader]: cause }),
   };
 }

@@ -287,7 +287,8 @@ async function runPush(
   const kept = await immutableAmong(transaction, push, seen.tags, seen.rules);
   if (kept !== null) return err(kept);
   const { links, blobs, children } = seen;
-  const named = { ...push, outline, links, blobs, children };
+  const linked = seen.manifest[0] !== null;
+  const named = { ...push, outline, links, blobs, children, isLinked: linked };
   const missing = await missingDigests(transaction, named);
   if (missing.length > 0) return err({ code: "manifest-blob-unknown", digests: missing });
   const mismatch = sizeMismatch(named);
@@ -303,7 +304,6 @@ async function runPush(
   // deleted.
   const mayBeFreed = attempt.mayBeDone && push.content.type === "location";
   if (mayBeFreed && seen.content[0] === null) return err({ code: "undetermined" });
-  const linked = seen.manifest[0] !== null;
   plan.met.linked = linked;
   const charged = linked ? ok(null) : await chargePush(transaction, plan, seen);
   if (!charged.ok) return err({ code: "quota-exceeded", ...charged.error });

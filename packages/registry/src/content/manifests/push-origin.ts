@@ -12,6 +12,8 @@ interface Replication {
   readonly pushedMs: number;
   /** If true, `pushedMs` may move a stored time back, which can make retention delete the artifact. */
   readonly mayBackdate: boolean;
+  /** If true and the repository lacks the manifest, the push reports it as missing content. */
+  readonly ifStored?: boolean;
   /** Returns true if the stored tag is a later push, whatever its version. */
   readonly losesTo?: (stored: TagRecord) => boolean;
 }

@@ -16,6 +16,9 @@ import type { WithOrigin } from "./push-origin.ts";
 
 export interface NamedContent extends WithOrigin {
   readonly repository: RepositoryName;
+  readonly digest: Digest;
+  /** True if the repository already has the pushed manifest. */
+  readonly isLinked: boolean;
   readonly manifest: Manifest;
   /** Its `blobs` include the optional blobs that the repository has. */
   readonly outline: Outline;
@@ -29,7 +32,8 @@ export interface NamedContent extends WithOrigin {
 }
 
 export async function missingDigests(reader: Reader, named: NamedContent): Promise<Digest[]> {
-  const { repository, outline, links, blobs, children } = named;
+  const { repository, origin, outline, links, blobs, children } = named;
+  if (origin?.type === "replication" && origin.ifStored && !named.isLinked) return [named.digest];
   // An entry of an index may be a blob.
   const held = new Set(outline.blobs);
   const absent = outline.children.filter(
@@ -41,7 +45,7 @@ export async function missingDigests(reader: Reader, named: NamedContent): Promi
     const of = { repository, digest };
     const blob = readable(blobs[index], blobRecords.decode);
     // A rebuild must keep the image, so that its blob can be repaired.
-    const isUsable = blob !== null && (!blob.isDamaged || named.origin?.type === "rebuild");
+    const isUsable = blob !== null && (!blob.isDamaged || origin?.type === "rebuild");
     const there = link !== null && isUsable;
     const counts = there && (isUnused(link) || (await linkCounts(reader, link, of)));
     if (!counts) missing.push(digest);

@@ -8,6 +8,7 @@ import {
   computeDigest,
   type Digest,
   digestAlgorithm,
+  ifStoredHeader,
   type Manifest,
   manifestBytesMax,
   parseManifest,
@@ -169,6 +170,7 @@ async function push(
           type: "replication",
           tagVersion,
           pushedMs: carriedMs,
+          ifStored: headerOf(call.request, ifStoredHeader) === "true",
           mayBackdate: await mayDelete(context, call),
           losesTo: (own) =>
             winsByAge(

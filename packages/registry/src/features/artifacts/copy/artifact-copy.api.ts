@@ -66,7 +66,10 @@ export async function copyArtifact(
   if (!done.ok || plan.size === 1) return done;
   // Retention may have deleted the target's artifact meanwhile, together with what was copied before it.
   const kept = await withSnapshot(deps.store, (at) => presentOf(at, copy.to, [...plan.keys()]));
-  return kept.includes(copy.digest) ? copyRest(deps, copy, { plan, copied: new Set(kept) }) : done;
+  if (!kept.includes(copy.digest)) return done;
+  const again = await copyRest(deps, copy, { plan, copied: new Set(kept) });
+  // The source may have deleted the missing accessory too.
+  return again.ok || again.error.code !== "manifest-unknown" ? again : done;
 }
 
 /** Copies the artifact itself last, so that it is never seen without its signatures. */

@@ -2,64 +2,100 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { openSite, runPolicy, type Site } from "../testing/sites.ts";
+import { ifStoredHeader, tagVersionHeader } from "@sampan/oci/model";
+import { openSite, type Pushed, runPolicy, type Site } from "../testing/sites.ts";
 
 const app = "library/app";
 const trigger = { type: "manual" } as const;
 const artifacts = "/projects/library/repositories/app/artifacts";
 
+const cosignTagOf = ({ digest }: Pushed) => `${digest.replace(":", "-")}.att`;
+
 /** The replica has a signed index as `old`, and has yet to get it as `new`. */
-async function openSites(t: TestContext, { isSignedLast = false } = {}) {
+async function openSites(t: TestContext, { isSignedLast = false, isPlain = false } = {}) {
   const [a, b] = await Promise.all([openSite(t), openSite(t)]);
+  const { registry } = b.first;
+  const hooks: Replica["hooks"] = [];
+  b.faults.intercept = (request, response) => {
+    if (isPlain)
+      for (const name of [tagVersionHeader, ifStoredHeader]) delete request.headers[name];
+    if (!hooks[0]?.pattern.test(`${request.method} ${request.url}`)) return false;
+    void hooks
+      .shift()
+      ?.act()
+      .then(() => registry.handle(request, response));
+    return true;
+  };
   const child = await a.push(app, "child");
   const index = await a.pushIndex(`${app}:old`, [child]);
   const signature = await a.push(app, "signature", { subject: index });
   const seal = await a.push(app, "seal", { subject: signature });
-  const cosignTag = `${index.digest.replace(":", "-")}.att`;
+  const cosignTag = cosignTagOf(index);
   if (isSignedLast) await a.pushIndex(`${app}:new`, [child]);
-  await a.push(`${app}:${cosignTag}`, "cosign");
-  const policyOf = async (value: string) =>
-    (await a.link(b, { trigger, filters: [{ type: "tag", value }] })).id;
-  await runPolicy(a, await policyOf("old"));
+  const cosign = await a.push(`${app}:${cosignTag}`, "cosign");
+  async function copy(value: string): Promise<void> {
+    const { id } = await a.link(b, { trigger, filters: [{ type: "tag", value }] });
+    assert.equal((await runPolicy(a, id)).status, "Succeed");
+    assert.deepEqual(hooks, []);
+  }
+  await copy("old");
   await a.pushIndex(`${app}:new`, [child]);
   const parts = [child.digest, signature.digest, seal.digest, cosignTag];
   return {
     a,
-    b,
+    b: { ...b, hooks },
     child,
     index,
     signature,
     cosignTag,
-    copyNew: async () =>
-      assert.equal((await runPolicy(a, await policyOf("new"))).status, "Succeed"),
+    cosign,
+    copy,
+    copyNew: () => copy("new"),
     held: () =>
       Promise.all(["new", ...parts].map(async (each) => (await b.digestOf(app, each)) !== null)),
   };
 }
 
+interface Replica extends Site {
+  readonly hooks: { readonly pattern: RegExp; act(): Promise<unknown> }[];
+}
+
 /** Runs `act` before the site handles the next request that matches. */
-function before(site: Site, pattern: RegExp, act: () => Promise<unknown>): void {
-  site.faults.intercept = (request, response) => {
-    if (!pattern.test(`${request.method} ${request.url}`)) return false;
-    site.faults.intercept = null;
-    void act().then(() => site.first.registry.handle(request, response));
-    return true;
-  };
+function before(site: Replica, pattern: RegExp, act: () => Promise<unknown>): void {
+  site.hooks.push({ pattern, act });
 }
 
 const putOfNew = /^PUT .*\/new$/;
 
-test("an image that the replica deletes during a copy comes back with its signatures", async (t) => {
-  const { a, b, child, index, copyNew, held } = await openSites(t);
+for (const target of ["Sampan", "another product"]) {
+  test(`an image that ${target} deletes during a copy comes back with its signatures`, async (t) => {
+    const { b, index, copyNew, held } = await openSites(t, { isPlain: target !== "Sampan" });
+    before(b, putOfNew, async () => {
+      await b.api("DELETE", `${artifacts}/${index.digest}`);
+      assert.deepEqual(await held(), [false, false, false, false, false]);
+      // As if another index had kept the child. Without it, the replica refuses the index.
+      await b.push(app, "child");
+    });
+    await copyNew();
+    assert.deepEqual(await held(), [true, true, true, true, true]);
+    assert.equal(await b.digestOf(app, "new"), index.digest);
+  });
+}
+
+test("a signature that comes back does not win over a later one", async (t) => {
+  const { a, b, index, cosignTag, copyNew } = await openSites(t);
   before(b, putOfNew, async () => {
+    await a.push(`${app}:${cosignTag}`, "later");
     await b.api("DELETE", `${artifacts}/${index.digest}`);
-    assert.deepEqual(await held(), [false, false, false, false, false]);
-    // As if another index had kept the child. Without it, the replica refuses the index.
-    assert.equal((await b.push(app, "child")).digest, child.digest);
   });
   await copyNew();
-  assert.deepEqual(await held(), [true, true, true, true, true]);
-  assert.equal(await b.digestOf(app, "new"), await a.digestOf(app, "new"));
+  const later = await a.digestOf(app, cosignTag);
+  await runPolicy(b, (await b.link(a, { trigger })).id);
+  await copyNew();
+  assert.deepEqual(await Promise.all([a, b].map((it) => it.digestOf(app, cosignTag))), [
+    later,
+    later,
+  ]);
 });
 
 test("a tag that is older than its signature brings that back too", async (t) => {
@@ -69,23 +105,39 @@ test("a tag that is older than its signature brings that back too", async (t) =>
   assert.deepEqual(await held(), [true, true, true, true, true]);
 });
 
-test("a signature that was deleted at the replica on its own stays deleted", async (t) => {
-  const { b, cosignTag, copyNew, held } = await openSites(t);
+for (const when of ["before", "during"]) {
+  test(`a cosign tag that the replica deletes ${when} a copy stays deleted`, async (t) => {
+    const { b, cosignTag, copyNew, held } = await openSites(t);
+    if (when === "before") await b.remove(app, cosignTag);
+    else before(b, putOfNew, () => b.remove(app, cosignTag));
+    await copyNew();
+    assert.deepEqual(await held(), [true, true, true, true, false]);
+  });
+}
+
+test("a new index does not bring back the deleted cosign tag of its child", async (t) => {
+  const { a, b, child, copy } = await openSites(t);
+  const cosignTag = cosignTagOf(child);
+  await a.push(`${app}:${cosignTag}`, "about the child");
+  await copy("old");
   await b.remove(app, cosignTag);
-  await copyNew();
-  assert.deepEqual(await held(), [true, true, true, true, false]);
+  const other = await a.pushIndex(`${app}:other`, [child, await a.push(app, "second child")]);
+  await copy("other");
+  const found = await Promise.all(["other", cosignTag].map((each) => b.digestOf(app, each)));
+  assert.deepEqual(found, [other.digest, null]);
 });
 
-test("a signature that both sites delete during a copy stays deleted", async (t) => {
-  const { a, b, signature, cosignTag, copyNew, held } = await openSites(t);
+test("signatures that both sites delete during a copy stay deleted", async (t) => {
+  const { a, b, signature, cosign, copyNew, held } = await openSites(t, { isPlain: true });
   before(b, putOfNew, async () => {
     for (const site of [a, b]) {
-      await site.api("DELETE", `${artifacts}/${signature.digest}`);
-      await site.remove(app, cosignTag);
+      for (const { digest } of [signature, cosign])
+        await site.api("DELETE", `${artifacts}/${digest}`);
     }
   });
   await copyNew();
   assert.deepEqual(await held(), [true, true, false, false, false]);
+  assert.equal(await b.digestOf(app, cosign.digest), null);
 });
 
 test("an image that the replica deletes just after a copy leaves no signature behind", async (t) => {
