@@ -24705,6 +24705,30 @@ paths:
           description: Error.
       security:
         - password: []
+  /api/v2.0/system/store/resume-pulls:
+    post:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanResumePulls
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  resumed:
+                    type: boolean
+                required:
+                  - resumed
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
   /api/v2.0/system/store/scrub:
     get:
       description: Requires system permission `garbage-collection:read`.

@@ -113,3 +113,13 @@ test("store connect says what it has ended, and warns of the original", async (c
   match((await connect({ ended: "disconnected" })).out, /remove --disconnected/);
   match((await connect({ ended: "new-database" })).out, /^ended the wait/);
 });
+
+test("store resume-pulls asks first, and says if no pull was refused", async (context) => {
+  async function resume(resumed: boolean, flags = ["--yes"]) {
+    const run = await scriptedApi(context, { "POST /system/store/resume-pulls": { resumed } });
+    return run(["store", "resume-pulls", ...flags]);
+  }
+  match((await resume(true, [])).err, /can serve an image that a lost commit had deleted/);
+  match((await resume(true)).out, /^resumed pulls/);
+  match((await resume(false)).out, /^no pulls were waiting/);
+});

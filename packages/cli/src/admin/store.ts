@@ -58,6 +58,17 @@ This command does not repair blobs or manifests; see sampan store check.`,
       run: acceptLoss,
     }),
     verb({
+      name: "resume-pulls",
+      description:
+        "Serve images again after lost commits, without waiting for the registry to find out " +
+        "which of them were deleted permanently. Requires an administrator.",
+      notes: `Use it if sampan doctor reports store-refuses-pulls, and the journal cannot be
+read. The registry still deletes those images once it finds them.`,
+      options: [yesOption],
+      examples: ["sampan store resume-pulls"],
+      run: resumePulls,
+    }),
+    verb({
       name: "connect",
       description:
         "Let a copy act as an installation of its own. It resumes replication, preheats, " +
@@ -97,6 +108,13 @@ async function acceptLoss(call: Call<{ readonly yes?: boolean }>): Promise<void>
   await call.server.demand("POST /system/store/accept-loss");
   if (call.options.json === true) printJson(call.terminal, { accepted: true });
   else call.terminal.out("accepted the loss; unreferenced blobs are deleted within two hours\n");
+}
+
+async function resumePulls(call: Call<{ readonly yes?: boolean }>): Promise<void> {
+  await confirm(call, "This can serve an image that a lost commit had deleted permanently.");
+  const { body } = await call.server.demand("POST /system/store/resume-pulls");
+  const text = body.resumed ? "resumed pulls" : "no pulls were waiting for the journal";
+  printDone(call, { text, json: body });
 }
 
 const ifOriginalRuns =

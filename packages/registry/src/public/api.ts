@@ -38,6 +38,7 @@ type AnyRoute =
   | In<typeof import("../features/backup/backup.api.ts")>
   | In<typeof import("../features/backup/status.api.ts")>
   | In<typeof import("../features/clocks/clocks.api.ts")>
+  | In<typeof import("../features/comparison/comparison.api.ts")>
   | In<typeof import("../features/configuration/configuration.api.ts")>
   | In<typeof import("../features/copies/copies.api.ts")>
   | In<typeof import("../features/damaged-records/repair.api.ts")>

@@ -26,6 +26,7 @@ const chinese: Readonly<Record<string, string>> = {
   "event-consumer-stuck": "事件处理停滞",
   "event-log-stuck": "事件日志停滞",
   "store-lost-commits": "元数据存储丢失了已提交的数据",
+  "store-refuses-pulls": "提交丢失后，拉取被拒绝",
   "store-unstable": "元数据存储反复回退",
   "gc-paused": "垃圾回收已暂停",
   "gc-stalled": "垃圾回收进度滞后",

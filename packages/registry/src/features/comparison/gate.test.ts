@@ -2,47 +2,79 @@
 
 import assert from "node:assert/strict";
 import { IoError } from "@sampan/env";
+import { epochRecord, readEpoch } from "../../meta/epoch.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { repository, testImage } from "../../meta/testing/meta-world.ts";
 import { encodeFile, encodeRow, partName, runName } from "../journal/format.ts";
 import { journalState } from "../journal/tables.store.ts";
 import { settleLoss } from "../lost-commits/decision.ts";
-import { lostCommits } from "../lost-commits/lost-commits.health.ts";
+import { unlistedPurges } from "./comparison.health.ts";
+import { resumePulls } from "./progress.store.ts";
 import { lostPurges } from "./tables.store.ts";
 import { app, good, hourMs, leaked, type Scene, scenario } from "./testing/scene.ts";
 
-scenario("without a listing, older manifests are refused until the loss is accepted", async (s) => {
+const resume = (s: Scene) => s.store.transact(resumePulls);
+
+/** Begins another epoch, as a further failover does. */
+async function failOver(s: Scene): Promise<void> {
+  const before = await withSnapshot(s.store, readEpoch);
+  await s.store.transact(async (it) => epochRecord.put(it, null, { ...before, isOver: true }));
+  s.restart();
+  assert.notEqual((await withSnapshot(s.store, readEpoch)).id, before.id);
+}
+
+scenario("without a listing, older manifests are refused until pulls are resumed", async (s) => {
   await s.lose(() => s.purge(leaked));
   assert.deepEqual([await s.waitMs(), await s.waitMs()], [5_000, 0]);
   const justPushed = await s.hides(good, Number.MAX_SAFE_INTEGER);
   assert.deepEqual([await s.hides(leaked), justPushed], ["undecided", false]);
   await s.env.clock.sleep(24 * hourMs);
   assert.equal(await s.hides(leaked), "undecided");
-  await settleLoss(s.env, s);
+  await resume(s);
   assert.deepEqual([await s.hides(good), await s.mayRepair(leaked)], [false, false]);
+  await failOver(s);
+  assert.deepEqual([await s.waitMs(), await s.hides(good), await s.isHeld()], [0, false, true]);
+  await s.compare();
+  assert.deepEqual(await s.has(good, leaked), [true, false]);
 });
 
-scenario("a loss that is accepted at once gives the listing five minutes to move", async (s) => {
+scenario("accepting the loss changes no refusal, even after another failover", async (s) => {
   await s.lose(() => s.purge(leaked));
   await settleLoss(s.env, s);
-  assert.equal(await s.hides(leaked), "undecided");
-  await s.env.clock.sleep(299_000);
-  assert.equal(await s.hides(leaked), "undecided");
-  await s.env.clock.sleep(2_000);
+  const refusals = async () => [
+    await s.hides(leaked),
+    await s.hides(good, Number.MAX_SAFE_INTEGER),
+  ];
+  assert.deepEqual(await refusals(), ["undecided", false]);
+  await failOver(s);
+  assert.deepEqual(await refusals(), ["undecided", false]);
+  await s.compare();
+  await failOver(s);
   assert.equal(await s.hides(good), false);
 });
 
-scenario("the finding explains the refusals for as long as they last", async (s) => {
-  await s.lose(async () => {
-    await s.purge(leaked);
-    await s.push(testImage("lost"), "lost");
-  });
-  const { signal } = new AbortController();
-  const explains = async () =>
-    (await lostCommits.run(s, signal)).map((it) => it.message.includes("503"));
-  assert.deepEqual(await explains(), [true]);
+scenario("a failover that has lost nothing refuses no pull, even after accept-loss", async (s) => {
+  await s.journal();
+  await failOver(s);
+  await settleLoss(s.env, s);
+  assert.deepEqual([await s.waitMs(), await s.hides(good)], [0, false]);
+});
+
+scenario("resuming pulls does not apply to a later loss", async (s) => {
+  await s.lose(() => s.push(testImage("lost"), "lost"));
+  await resume(s);
   await s.compare();
-  assert.deepEqual(await explains(), [false]);
+  await s.lose(() => s.purge(leaked));
+  assert.equal(await s.hides(leaked), "undecided");
+});
+
+scenario("the refusals have a finding for as long as they last", async (s) => {
+  await s.lose(() => s.purge(leaked));
+  const count = async () => (await unlistedPurges.run(s, new AbortController().signal)).length;
+  await settleLoss(s.env, s);
+  assert.equal(await count(), 1);
+  await s.compare();
+  assert.equal(await count(), 0);
 });
 
 for (const fault of ["fails", "hangs"]) {
@@ -70,8 +102,8 @@ for (const fault of ["fails", "hangs"]) {
 
 /**
  * Adds 20 files to the journal, which take a minute each, one after the other. The purged manifest comes
- * after the first half, whose rows are from before the cut. Returns what the gate does in each minute with the
- * first repository, the purged manifest and the last repository, without repetitions.
+ * after the first half, whose rows are from before the cut. Returns what the gate does in each minute with
+ * the first repository, the purged manifest and the last repository, without repetitions.
  */
 async function listSlowly(s: Scene, fails: (file: number) => boolean): Promise<string[]> {
   await s.lose(() => s.purge(leaked));
@@ -137,7 +169,7 @@ for (const failures of [0, 1]) {
 scenario("a listing that always fails at one file serves only what it has passed", async (s) => {
   const seen = await listSlowly(s, (file) => file === 12);
   assert.deepEqual(seen.slice(1), ["false hidden undecided"]);
-  await settleLoss(s.env, s);
+  await resume(s);
   const shown = { digest: good.digest, pushedMs: 0 };
   const last = await withSnapshot(s.store, async (it) =>
     s.gate.hides(it, repository("library/z9"), shown),
@@ -150,8 +182,7 @@ scenario("a purge that an unfinished listing has found stays refused", async (s)
   const of = { repository: app, digest: leaked.digest };
   await s.store.transact(async (it) => lostPurges.put(it, of, { deletedMs: 0, projectIds: [1] }));
   assert.equal(await s.hides(good), "undecided");
-  await s.env.clock.sleep(hourMs);
-  await settleLoss(s.env, s);
+  await resume(s);
   assert.deepEqual([await s.hides(good), await s.hides(leaked)], [false, "undecided"]);
 });
 

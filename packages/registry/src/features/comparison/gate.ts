@@ -1,7 +1,7 @@
 // Keeps /v2/ requests away from images that lost commits had purged, until they are purged again. Requests
 // wait only in the first seconds, which is usually enough. After that, an older manifest is refused until the
-// listing of the purges has passed it. If the journal cannot be read, only an administrator can end that, by
-// accepting the loss. Once the list is complete, only its manifests are hidden.
+// listing of the purges has passed it. If the journal cannot be read, only an administrator can end that.
+// Once the list is complete, only its manifests are hidden.
 //
 // Hot path. A new epoch replaces the gate, so once it has found no purges left, it never reads again.
 
@@ -9,11 +9,11 @@ import type { Env } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import type { ManifestStat } from "../../content/manifests/manifests.ts";
-import { type Epoch, readEpoch } from "../../meta/epoch.ts";
+import { readEpoch } from "../../meta/epoch.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { hasRows } from "../../meta/table-scans.ts";
 import { keyOf } from "../journal/entries.core.ts";
-import { hasPurgesLeft } from "./progress.store.ts";
+import { hasPurgesLeft, refusesPulls } from "./progress.store.ts";
 import { comparisons, lostPurges } from "./tables.store.ts";
 
 export interface PurgeGate {
@@ -31,15 +31,12 @@ type Shown = Pick<ManifestStat, "digest" | "origin" | "pushedMs">;
 const pollMs = 250;
 /** It counts from the first request that waits, and is the same for all later ones. */
 const waitMsMax = 5_000;
-/** Once the loss is accepted, pulls resume if the listing has not moved for this long. */
-const stuckMs = 5 * 60_000;
 
 type Closed = "never" | "not-now" | "all" | "listed";
 
-export function createPurgeGate({ clock, log }: Env, store: Store): PurgeGate {
+export function createPurgeGate({ clock }: Env, store: Store): PurgeGate {
   let isOpen = false;
   let untilMs = Number.POSITIVE_INFINITY;
-  let position: { readonly key: string; readonly sinceMs: number; isLogged: boolean } | undefined;
   /** Concurrent requests share one read. */
   let reading: Promise<Closed> | null = null;
 
@@ -61,15 +58,6 @@ export function createPurgeGate({ clock, log }: Env, store: Store): PurgeGate {
     }
   }
 
-  function isGivenUp(key: string, { loss }: Epoch): boolean {
-    if (position?.key !== key) position = { key, sinceMs: clock.monotonic(), isLogged: false };
-    if (loss !== null || clock.monotonic() < position.sinceMs + stuckMs) return false;
-    if (!position.isLogged)
-      log.warn("pulls resume before the lost purges are listed, so a purged image may be served");
-    position.isLogged = true;
-    return true;
-  }
-
   async function hides(reader: Reader, repository: RepositoryName, shown: Shown): Promise<Hidden> {
     const { digest, origin, pushedMs = 0 } = shown;
     const digests = origin?.isPushed === false ? [digest, origin.original] : [digest];
@@ -81,13 +69,12 @@ export function createPurgeGate({ clock, log }: Env, store: Store): PurgeGate {
     if (comparison?.phase !== "finding") return comparison?.phase === "purging" && isListed;
     // An unfinished list still has the manifests that were pushed again.
     if (isListed) return "undecided";
-    const { after } = comparison;
+    const { after, beganMs = pushedMs } = comparison;
     if (digests.every((each) => keyOf({ type: "manifest", repository, digest: each }) <= after))
       return false;
-    const epoch = await readEpoch(reader);
     // An eStargz copy can be newer than the loss although its original is not.
-    const isNew = digests.length === 1 && pushedMs > (epoch.keepsBeforeMs ?? pushedMs);
-    return hasLostChanges(epoch) && !isNew && !isGivenUp(after, epoch) && "undecided";
+    const isNew = digests.length === 1 && pushedMs > beganMs;
+    return !isNew && refusesPulls(comparison, await readEpoch(reader)) && "undecided";
   }
 
   return {
@@ -96,12 +83,9 @@ export function createPurgeGate({ clock, log }: Env, store: Store): PurgeGate {
   };
 }
 
-/** A failover that is not known to have lost a change must not depend on the journal's files. */
-const hasLostChanges = ({ loss, settledMs }: Epoch) => loss !== null || settledMs !== undefined;
-
 async function readClosed(reader: Reader): Promise<Closed> {
   const [comparison, epoch] = await Promise.all([comparisons.get(reader, null), readEpoch(reader)]);
   if (!hasPurgesLeft(comparison)) return "never";
   if (comparison.phase === "purging") return "listed";
-  return hasLostChanges(epoch) ? "all" : "not-now";
+  return refusesPulls(comparison, epoch) ? "all" : "not-now";
 }

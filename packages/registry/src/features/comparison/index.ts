@@ -1,8 +1,11 @@
 // After a new epoch, the comparison with the journal repeats lost purges, and ends a harmless loss.
 
 import type { Env } from "@sampan/env";
+import { bindChecks } from "@sampan/env/health";
 import type { Feature } from "../../management/feature.ts";
 import { epochsOf } from "../../meta/epoch.ts";
+import { comparisonRoutes } from "./comparison.api.ts";
+import { unlistedPurges } from "./comparison.health.ts";
 import { createComparison } from "./comparison.job.ts";
 import type { ComparisonDeps } from "./lost-rows.ts";
 import { beginComparison } from "./progress.store.ts";
@@ -11,5 +14,9 @@ export { createPurgeGate } from "./gate.ts";
 
 export function createComparisonFeature(env: Env, deps: ComparisonDeps): Feature {
   epochsOf(deps.store).onBegin(beginComparison);
-  return { routes: [], loops: [createComparison(env, deps)] };
+  return {
+    routes: comparisonRoutes,
+    loops: [createComparison(env, deps)],
+    healthChecks: bindChecks(deps, [unlistedPurges]),
+  };
 }

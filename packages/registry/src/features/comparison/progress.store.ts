@@ -37,7 +37,19 @@ export async function beginComparison(transaction: Transaction, next: Epoch): Pr
       };
   const isUnasked = cut.branch === "" || (keepsCut && before.phase === "unasked");
   const phase = isUnasked && !isUnfinished ? "unasked" : "finding";
-  comparisons.put(transaction, null, { epoch: next.id, cut, phase, after: "", seq: cut.seq });
+  const unlisted = before?.phase === "finding" ? before : null;
+  // A loss that was accepted before any registry had noticed it has ended its epoch.
+  const isUnnoticed = ending.isOver === true && ending.hadLoss === true;
+  comparisons.put(transaction, null, {
+    epoch: next.id,
+    cut,
+    phase,
+    after: "",
+    seq: cut.seq,
+    beganMs: next.keepsBeforeMs,
+    followsLoss: isUnnoticed || (unlisted !== null && hasLostChanges(unlisted, ending)),
+    pullsResumed: unlisted?.pullsResumed === true,
+  });
   // Its holder is of the old epoch, and can no longer write.
   comparisonLeases.delete(transaction, null);
 }
@@ -60,6 +72,26 @@ export function hasPurgesLeft(comparison: Comparison | null): comparison is Comp
   readonly phase: "finding" | "purging";
 } {
   return comparison?.phase === "finding" || comparison?.phase === "purging";
+}
+
+const hasLostChanges = ({ followsLoss }: Comparison, { loss, hadLoss }: Epoch): boolean =>
+  loss !== null || hadLoss === true || followsLoss === true;
+
+/**
+ * Returns true if older manifests are refused until the listing has passed them. A failover that is not known
+ * to have lost a change must not depend on the journal's files.
+ */
+export function refusesPulls(comparison: Comparison | null, epoch: Epoch): boolean {
+  if (comparison?.phase !== "finding" || comparison.pullsResumed === true) return false;
+  return hasLostChanges(comparison, epoch);
+}
+
+/** Returns false if no pulls were refused. */
+export async function resumePulls(transaction: Transaction): Promise<boolean> {
+  const comparison = await comparisons.get(transaction, null);
+  if (comparison === null || !refusesPulls(comparison, await readEpoch(transaction))) return false;
+  comparisons.put(transaction, null, { ...comparison, pullsResumed: true });
+  return true;
 }
 
 /** Commits the writes of `change` with its result. Throws if another registry has moved on. */

@@ -30,6 +30,12 @@ export interface Comparison {
   readonly phase: "unasked" | "finding" | "purging" | "comparing";
   /** The `keyOf` of the last row that the phase has handled. */
   readonly after: string;
+  /** When the epoch began. No lost commit has purged a later push. */
+  readonly beganMs?: number | undefined;
+  /** An earlier epoch has lost changes whose purges are not listed yet. */
+  readonly followsLoss?: boolean;
+  /** An administrator has let pulls resume before the purges are listed. */
+  readonly pullsResumed?: boolean;
   /** The events up to this one have been searched for new pushes. */
   readonly seq: number;
 }

@@ -29,11 +29,12 @@ export async function settleLoss(env: Env, { store, blobs }: Stores): Promise<vo
   const witnesses = await readWitnesses(blobs.sideFiles);
   const settled = await runTransaction(store, async (transaction) => {
     const epoch = await readEpoch(transaction);
-    const isOver = (await restoreCounters(transaction, witnesses)) || epoch.isOver === true;
+    const isUnnoticed = await restoreCounters(transaction, witnesses);
     epochRecord.put(transaction, null, {
       ...epoch,
-      isOver,
+      isOver: isUnnoticed || epoch.isOver === true,
       loss: null,
+      hadLoss: isUnnoticed || epoch.loss !== null || epoch.hadLoss === true,
       keepsBeforeMs: undefined,
       settledMs: env.clock.now(),
     });

@@ -4,7 +4,6 @@ import type { HealthCheck } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
 import { problemOf, readHold } from "../../meta/hold.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { comparisons } from "../comparison/tables.store.ts";
 import { epochLimit } from "./watch-state.core.ts";
 
 const remedy =
@@ -12,14 +11,6 @@ const remedy =
   "and storage settings (see `sampan docs recovery`). Start them, and repeat recent changes to " +
   "accounts, permissions, labels and rules. The hold ends by itself if the journal shows that nothing " +
   "important is missing. Otherwise give up the rest with `sampan store accept-loss`.";
-
-const listing =
-  " Pulls of older images get 503 until the registry has searched the journal for lost purges.";
-
-const listingRemedy =
-  " The search for lost purges takes about a minute for a million images. If the log says that the " +
-  "comparison with the journal fails, correct the cause. Accepting the loss also lets pulls resume, once " +
-  "the search has been stuck for 5 minutes, but a purged image may then be served.";
 
 export const lostCommits: HealthCheck<{ readonly store: Store }> = {
   name: "store-lost-commits",
@@ -29,11 +20,7 @@ export const lostCommits: HealthCheck<{ readonly store: Store }> = {
   remedy,
   async run({ store }) {
     const loss = (await withSnapshot(store, readHold)).find(({ kind }) => kind === "loss");
-    if (loss === undefined) return [];
-    const problem = { object: "metadata store", ...problemOf(loss), remedy };
-    const comparison = await withSnapshot(store, (reader) => comparisons.get(reader, null));
-    if (comparison?.phase !== "finding") return [problem];
-    return [{ ...problem, message: problem.message + listing, remedy: remedy + listingRemedy }];
+    return loss === undefined ? [] : [{ object: "metadata store", ...problemOf(loss), remedy }];
   },
 };
 

@@ -1,0 +1,33 @@
+// Reports that pulls are refused because the lost purges are not listed yet.
+
+import type { HealthCheck } from "@sampan/env/health";
+import type { Store } from "@sampan/kv/txn";
+import { readEpoch } from "../../meta/epoch.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import { refusesPulls } from "./progress.store.ts";
+import { comparisons } from "./tables.store.ts";
+
+const remedy =
+  "The search takes about a minute for a million images. If the log says that the comparison with the " +
+  "journal fails, correct the cause. To serve the images now, even one that was deleted permanently, " +
+  "run `sampan store resume-pulls`.";
+
+export const unlistedPurges: HealthCheck<{ readonly store: Store }> = {
+  name: "store-refuses-pulls",
+  title: "Pulls are refused after lost commits",
+  severity: "error",
+  description:
+    "After lost commits, pulls of older images have been refused for at least 5 seconds.",
+  remedy,
+  forMs: 5_000,
+  async run({ store }) {
+    const [comparison, epoch] = await withSnapshot(store, (reader) =>
+      Promise.all([comparisons.get(reader, null), readEpoch(reader)]),
+    );
+    if (!refusesPulls(comparison, epoch)) return [];
+    const message =
+      "Pulls of older images get 503 until the registry has searched the journal for images that the " +
+      "lost commits had deleted permanently.";
+    return [{ object: "metadata store", message, remedy }];
+  },
+};
