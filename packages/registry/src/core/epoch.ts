@@ -13,8 +13,8 @@ export interface Epoch {
   readonly keepsBeforeMs?: number | undefined;
   /** When an administrator last gave up the unreferenced bytes. */
   readonly settledMs?: number;
-  /** An administrator has accepted a loss in this epoch. */
-  readonly hadLoss?: boolean;
+  /** True if `settledMs` ended a loss, and not only a precaution. */
+  readonly hasAcceptedLoss?: boolean;
   /** Makes the next registry begin a new epoch. */
   readonly isOver?: boolean;
 }

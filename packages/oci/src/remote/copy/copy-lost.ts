@@ -1,15 +1,19 @@
 // The target's retention can delete an image with its children and accessories during a copy, after the copy
 // has found them there. The push of the root then brings back only the root, so the rest is checked again.
-// A tombstone that appears meanwhile stands: a registry that has tombstones refuses that push instead.
+// A tombstone that appears meanwhile stands, because `Sampan-If-Stored` covers the deletion of the image.
 
 import { ok, type Result } from "@sampan/env";
 import type { Reference } from "../../model/index.ts";
 import type { RemoteFailure } from "../requests/failure.ts";
-import { type Copying, copyBlobs } from "./copy-blobs.ts";
-import { type Expected, listReferrers, putManifest, putOverTombstone } from "./copy-manifests.ts";
-import { blobsOf, type CopyPlan, isAccessory, type PlannedManifest } from "./copy-plan.ts";
-
-type Planned = Copying & { readonly plan: CopyPlan };
+import { copyBlobs } from "./copy-blobs.ts";
+import {
+  type Expected,
+  isCurrent,
+  listReferrers,
+  type Planned,
+  putManifest,
+} from "./copy-manifests.ts";
+import { blobsOf, isAccessory, type PlannedManifest } from "./copy-plan.ts";
 
 interface Restored {
   readonly manifests: readonly PlannedManifest[];
@@ -29,7 +33,8 @@ export async function restoreLost(
   const tally = await copyBlobs(copying, blobsOf(manifests));
   if (!tally.ok) return tally;
   for (const write of lost) {
-    const put = await (write.isBlocked ? putOverTombstone : putManifest)(target, write, signal);
+    const tagVersion = write.isBlocked ? undefined : write.tagVersion;
+    const put = await putManifest(target, { ...write, tagVersion }, signal);
     if (!put.ok) return put;
   }
   const subjects = [
@@ -47,15 +52,10 @@ async function findLost(
     const head = await target.repository.headManifest(reference, source.signal);
     return !head.ok && head.error.code === "not-found";
   };
-  // The source may have deleted or replaced a signature meanwhile.
-  const isCurrent = async ({ planned, reference }: Expected) => {
-    const head = await source.repository.headManifest(reference, source.signal);
-    return head.ok && (head.value.digest ?? planned.digest) === planned.digest;
-  };
   const lost: Expected[] = [];
   for (const write of expected) {
     if (!(await isMissing(write.reference))) continue;
-    if (!isAccessory(write.planned) || (await isCurrent(write))) lost.push(write);
+    if (!isAccessory(write.planned) || (await isCurrent(source, write))) lost.push(write);
   }
   if (lost.length === 0) return lost;
   // A deletion after the push of the root stands.

@@ -12,8 +12,11 @@ import { referrersTag } from "../distribution/referrers.ts";
 import { updateReferrersTag } from "../distribution/referrers-tag.ts";
 import type { RemoteFailure } from "../requests/failure.ts";
 import { isSuperseded, type WriteState } from "../tag-versions.ts";
-import { type CopyPlan, isAccessory, type PlannedManifest } from "./copy-plan.ts";
+import type { Copying } from "./copy-blobs.ts";
+import { type CopyPlan, type CopySource, isAccessory, type PlannedManifest } from "./copy-plan.ts";
 import type { CopyTarget } from "./copy-target.ts";
+
+export type Planned = Copying & { readonly plan: CopyPlan };
 
 export interface ManifestWrite {
   readonly planned: PlannedManifest;
@@ -46,12 +49,12 @@ export async function findWrites(
   const root = await compare(target, writeOf(target, plan, plan.root), signal);
   if (!root.ok) return root;
   if (root.value === "kept") return ok("kept");
-  const byDigest = { type: "digest", digest: plan.root.digest } as const;
-  const ifStored =
+  const countsOnTags =
     root.value !== "present" &&
     target.carryTagVersion === true &&
-    plan.manifests.some(({ tag }) => tag !== null) &&
-    (await readState(target, byDigest, signal)).ok;
+    plan.manifests.some(({ tag }) => tag !== null);
+  const stored = countsOnTags ? await isStored(target, plan.root.digest, signal) : ok(false);
+  const ifStored = stored.ok && stored.value;
   const writes: ManifestWrite[] = [];
   const hasChildren = target.assumeChildren === true && root.value !== "missing";
   const children = hasChildren ? requiredManifests(plan.root.manifest) : [];
@@ -137,14 +140,15 @@ export interface ManifestsPut {
 }
 
 export async function putManifests(
-  target: CopyTarget,
-  { plan, writes, ifStored }: FoundWrites & { readonly plan: CopyPlan },
-  signal: AbortSignal | undefined,
+  copying: Planned,
+  { writes, ifStored }: FoundWrites,
 ): Promise<Result<ManifestsPut, RemoteFailure>> {
+  const { target, plan } = copying;
+  const { signal } = copying.source;
   const outcomes = new Map<PlannedManifest, PartOutcome>();
   for (const write of writes) {
     if (write.planned === plan.root) continue;
-    const put = await putPart(target, plan, write, signal);
+    const put = await putPart(copying, write);
     if (!put.ok) return put;
     outcomes.set(write.planned, put.value);
   }
@@ -191,38 +195,45 @@ type PartOutcome = "done" | "deleted" | "blocked";
  * tags, and they must not strip the image of its signatures when the source brings it back.
  */
 async function putPart(
-  target: CopyTarget,
-  { root, manifests }: CopyPlan,
+  { source, target, plan }: Planned,
   write: ManifestWrite,
-  signal: AbortSignal | undefined,
 ): Promise<Result<PartOutcome, RemoteFailure>> {
+  const { root, manifests } = plan;
+  const { signal } = source;
   const put = await putManifest(target, write, signal);
   if (!put.ok) return put;
   if (put.value === "done") return ok("done");
   const { tag } = write.planned;
   const { digest } = manifests.find((each) => tag?.startsWith(referrersTag(each.digest))) ?? root;
-  const image = await readState(target, { type: "digest", digest }, signal);
-  if (image.ok) return ok("deleted");
-  if (image.error.code !== "not-found") return image;
+  const hasImage = await isStored(target, digest, signal);
+  const isRootOlder = (root.content.tagVersion ?? 0) <= (write.tagVersion ?? 0);
+  if (!hasImage.ok) return isRootOlder ? ok("deleted") : hasImage;
+  if (hasImage.value) return ok("deleted");
   // The root's tag may be refused too, so `restoreLost` pushes this one after the root.
-  if ((root.content.tagVersion ?? 0) <= (write.tagVersion ?? 0)) return ok("blocked");
-  const restored = await putOverTombstone(target, write, signal);
+  if (isRootOlder) return ok("blocked");
+  if (!(await isCurrent(source, write))) return ok("deleted");
+  const restored = await putManifest(target, { ...write, tagVersion: undefined }, signal);
   return restored.ok ? ok("done") : restored;
 }
 
-/**
- * The next version wins over the deletion of this same write, but not over a later signature at the source.
- * The tombstone is higher only if the target had a later write of its own.
- */
-export async function putOverTombstone(
-  target: CopyTarget,
-  write: ManifestWrite,
+async function isStored(
+  { repository }: CopyTarget,
+  digest: Digest,
   signal: AbortSignal | undefined,
-): Promise<Result<"done" | "superseded", RemoteFailure>> {
-  const tagVersion = write.tagVersion && write.tagVersion + 1;
-  const put = await putManifest(target, { ...write, tagVersion }, signal);
-  if (!put.ok || put.value === "done") return put;
-  return await putManifest(target, { ...write, tagVersion: undefined }, signal);
+): Promise<Result<boolean, RemoteFailure>> {
+  const head = await repository.headManifest({ type: "digest", digest }, signal);
+  // A pull policy answers 412 for an image that is there, for example without its signature.
+  if (head.ok || head.error.status === 412) return ok(true);
+  return head.error.code === "not-found" ? ok(false) : head;
+}
+
+/** Returns false if the source has deleted or replaced the manifest since the plan was made. */
+export async function isCurrent(
+  { repository, signal }: CopySource,
+  { planned, reference }: ManifestWrite,
+): Promise<boolean> {
+  const head = await repository.headManifest(reference, signal);
+  return head.ok && (head.value.digest ?? planned.digest) === planned.digest;
 }
 
 export async function putManifest(

@@ -4,11 +4,11 @@
 import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import type { Digest } from "../../model/index.ts";
-import { type BlobOutcome, type Copying, type CopyObserver, copyBlobs } from "./copy-blobs.ts";
+import { type BlobOutcome, type CopyObserver, copyBlobs } from "./copy-blobs.ts";
 import { type CopyFailure, failedAt } from "./copy-failure.ts";
 import { restoreLost } from "./copy-lost.ts";
-import { findWrites, putManifests } from "./copy-manifests.ts";
-import { blobsOf, type CopyPlan, type CopySource, planCopy } from "./copy-plan.ts";
+import { findWrites, type Planned, putManifests } from "./copy-manifests.ts";
+import { blobsOf, type CopySource, planCopy } from "./copy-plan.ts";
 import type { CopyTarget } from "./copy-target.ts";
 
 export interface CopyReport {
@@ -48,7 +48,7 @@ export async function copyArtifact(
 }
 
 async function writePlan(
-  copying: Copying & { readonly plan: CopyPlan },
+  copying: Planned,
   { isRetry }: { readonly isRetry: boolean },
 ): Promise<Result<CopyReport, CopyFailure>> {
   const { source, target, observer, plan } = copying;
@@ -71,7 +71,7 @@ async function writePlan(
     const verified = await verifyTag(source, plan.requested);
     if (!verified.ok) return failedAt("source", verified.error);
   }
-  const put = await putManifests(target, { plan, writes, ifStored }, source.signal);
+  const put = await putManifests(copying, { writes, ifStored });
   // The target has deleted the image meanwhile, so its accessories must be copied too.
   if (ifStored && !put.ok && put.error.errors.some(({ code }) => code === "MANIFEST_BLOB_UNKNOWN"))
     return await writePlan(copying, { isRetry: true });

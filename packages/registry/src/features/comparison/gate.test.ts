@@ -60,7 +60,7 @@ scenario("a failover that has lost nothing refuses no pull, even after accept-lo
   assert.deepEqual([await s.waitMs(), await s.hides(good)], [0, false]);
 });
 
-scenario("resuming pulls does not apply to a later loss", async (s) => {
+scenario("resuming pulls does not apply to a loss after the listing", async (s) => {
   await s.lose(() => s.push(testImage("lost"), "lost"));
   await resume(s);
   await s.compare();

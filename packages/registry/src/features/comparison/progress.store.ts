@@ -39,7 +39,7 @@ export async function beginComparison(transaction: Transaction, next: Epoch): Pr
   const phase = isUnasked && !isUnfinished ? "unasked" : "finding";
   const unlisted = before?.phase === "finding" ? before : null;
   // A loss that was accepted before any registry had noticed it has ended its epoch.
-  const isUnnoticed = ending.isOver === true && ending.hadLoss === true;
+  const isUnnoticed = ending.isOver === true && ending.hasAcceptedLoss === true;
   comparisons.put(transaction, null, {
     epoch: next.id,
     cut,
@@ -74,8 +74,8 @@ export function hasPurgesLeft(comparison: Comparison | null): comparison is Comp
   return comparison?.phase === "finding" || comparison?.phase === "purging";
 }
 
-const hasLostChanges = ({ followsLoss }: Comparison, { loss, hadLoss }: Epoch): boolean =>
-  loss !== null || hadLoss === true || followsLoss === true;
+const hasLostChanges = ({ followsLoss }: Comparison, { loss, hasAcceptedLoss }: Epoch): boolean =>
+  loss !== null || hasAcceptedLoss === true || followsLoss === true;
 
 /**
  * Returns true if older manifests are refused until the listing has passed them. A failover that is not known

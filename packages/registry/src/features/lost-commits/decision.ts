@@ -34,7 +34,7 @@ export async function settleLoss(env: Env, { store, blobs }: Stores): Promise<vo
       ...epoch,
       isOver: isUnnoticed || epoch.isOver === true,
       loss: null,
-      hadLoss: isUnnoticed || epoch.loss !== null || epoch.hadLoss === true,
+      hasAcceptedLoss: isUnnoticed || epoch.loss !== null || epoch.hasAcceptedLoss === true,
       keepsBeforeMs: undefined,
       settledMs: env.clock.now(),
     });

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { ifStoredHeader, tagVersionHeader } from "@sampan/oci/model";
-import { openSite, type Pushed, runPolicy, type Site } from "../testing/sites.ts";
+import { caughtUp, openSite, type Pushed, runPolicy, type Site } from "../testing/sites.ts";
 
 const app = "library/app";
 const trigger = { type: "manual" } as const;
@@ -147,4 +147,34 @@ test("an image that the replica deletes just after a copy leaves no signature be
   );
   await copyNew();
   assert.deepEqual(await held(), [false, false, false, false, false]);
+});
+
+test("the source can delete a signature that has come back at the replica", async (t) => {
+  const [a, b] = await Promise.all([openSite(t), openSite(t)]);
+  const { id } = await a.link(b);
+  const image = await a.push(`${app}:old`, "image");
+  const cosignTag = cosignTagOf(image);
+  const { digest } = await a.push(`${app}:${cosignTag}`, "cosign");
+  await caughtUp(a, id);
+  await b.api("DELETE", `${artifacts}/${image.digest}`);
+  await a.push(`${app}:new`, "image");
+  await caughtUp(a, id);
+  assert.equal(await b.digestOf(app, cosignTag), digest);
+  await a.remove(app, cosignTag);
+  await caughtUp(a, id);
+  await runPolicy(b, (await b.link(a, { trigger })).id);
+  assert.deepEqual(await Promise.all([a, b].map((it) => it.digestOf(app, cosignTag))), [
+    null,
+    null,
+  ]);
+});
+
+test("a deleted cosign tag fails no copy if the replica refuses to serve the image", async (t) => {
+  const { b, cosignTag, copy } = await openSites(t);
+  await b.api("PUT", "/projects/library", { metadata: { enable_content_trust_cosign: "true" } });
+  await b.remove(app, cosignTag);
+  for (const tag of ["old", "new"]) await copy(tag);
+  await b.api("PUT", "/projects/library", { metadata: { enable_content_trust_cosign: "false" } });
+  assert.equal(await b.digestOf(app, cosignTag), null);
+  assert.notEqual(await b.digestOf(app, "new"), null);
 });
