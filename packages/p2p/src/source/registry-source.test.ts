@@ -152,13 +152,16 @@ test("a registry that falls silent is given up", async (context) => {
   const registry = await serve(context, (_, response) => {
     response.writeHead(206, { "content-range": "bytes 0-3/10" }).write("01");
   });
-  const source = open(context, { stallMs: 50 });
+  const source = open(context);
   const read = await source.read(
     wantedAt(registry, Buffer.from("x")),
     { start: 0, end: 4 },
     signal,
   );
   ok(read.ok);
+  // Only the body gets a short timeout, because a busy machine can delay the headers.
+  const timer = env.clock.timer.bind(env.clock);
+  context.mock.method(env.clock, "timer", (_: number, fire: () => void) => timer(50, fire));
   await rejects(readAll(read.value), { code: "stalled" });
 });
 

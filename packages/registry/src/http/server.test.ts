@@ -19,7 +19,16 @@ type Handle = (request: IncomingMessage, response: ServerResponse) => void;
 
 /** Tests of stalls pass a short `stallMs`. */
 function serve(context: TestContext, handle: Handle, stallMs = 30_000): Promise<Server> {
-  return listening(context, createHttpServer(env, { handle, isWorking: () => null }, { stallMs }));
+  const server = createHttpServer(env, { handle, isWorking: () => null }, { stallMs });
+  countStallsFromRequest(server);
+  return listening(context, server);
+}
+
+/** On a busy machine, a short stall time can pass before the server has read the request. */
+function countStallsFromRequest(server: Server): void {
+  const stallMs = server.timeout;
+  server.timeout = 0;
+  server.prependListener("request", (request) => request.socket.setTimeout(stallMs));
 }
 
 async function listening(context: TestContext, server: Server): Promise<Server> {
@@ -198,6 +207,7 @@ worldTest(
       for (let silences = 0; silences < 2; silences += 1) await once(world.server, "timeout");
     };
     const path = `/v2/library/app/blobs/uploads/?digest=${computeDigest(Buffer.from("0123"))}`;
+    countStallsFromRequest(world.server);
     const { socket, received } = dial(world.server);
     socket.write(`POST ${path} HTTP/1.1\r\nHost: x\r\nContent-Length: 4\r\n\r\n0123`);
     socket.write(get("/v2/", "Connection: close\r\n"));
@@ -231,7 +241,7 @@ test("a head that comes too slowly is told so, and its connection is closed", as
     wire.socket.on("close", () => clearInterval(drip));
     return wire;
   });
-  for (const { received } of wires) assert.match(await received, /^(HTTP\/1\.1 40[08] .*)?/);
+  for (const { received } of wires) assert.match(await received, /^(HTTP\/1\.1 40[08] |$)/);
 });
 
 test("a head above 16 KiB is refused", async (context) => {
