@@ -114,12 +114,15 @@ export class LogStorage implements Storage {
     return this.#cachedFrom + this.#entries.length - 1;
   }
 
-  /** Returns the index up to which the cache must be emptied to fit in `bytesMax`. */
-  retainFrom(bytesMax: number): Index {
+  /**
+   * Returns the index up to which the cache must be emptied to fit in `bytesMax`, if each entry counts
+   * `overheadBytes` more than its size.
+   */
+  retainFrom(bytesMax: number, overheadBytes = 0): Index {
     let index = this.lastIndex;
     for (let bytes = 0; index >= this.#cachedFrom; index--) {
       const entry = this.#entries[index - this.#cachedFrom];
-      bytes += entry === undefined ? 0 : entriesBytes([entry]);
+      bytes += entry === undefined ? 0 : entriesBytes([entry]) + overheadBytes;
       if (bytes > bytesMax) break;
     }
     return index;
@@ -131,6 +134,10 @@ export class LogStorage implements Storage {
 
   get cachedBytes(): number {
     return this.#bytes;
+  }
+
+  get cachedCount(): number {
+    return this.#entries.length;
   }
 
   isEvicted(index: Index): boolean {

@@ -35,6 +35,11 @@ const bytesMin = 64 * 1024;
  */
 const downPeerFactor = 6;
 
+/** Besides its data, a cached entry takes three objects and an allocation, which outweigh a small write. */
+const entryOverheadBytes = 512;
+/** A cache holds more entries than this only while a peer that responds still needs them. */
+const cachedCountMax = 2_048;
+
 /** What a hibernating group keeps: an election's entries in memory, and little for a restart to read. */
 const idleCachedBytesMax = 128;
 const idleBytesMax = 8 * 1024;
@@ -96,12 +101,25 @@ export class LongLogs {
 /** Evicts applied entries from the caches of the awake groups that are too large. */
 export function trimCaches(groups: readonly Group[], limits: LogLimits): void {
   const { logBytesMax, memoryBytes = memoryBytesDefault } = limits;
-  const isFull = groups.reduce((sum, { storage }) => sum + storage.cachedBytes, 0) > memoryBytes;
-  const bytesMax = Math.min(logBytesMax, isFull ? memoryBytes / groups.length : Infinity);
-  for (const { storage, visibleIndex } of groups) {
-    if (storage.cachedBytes <= bytesMax) continue;
-    storage.evict(Math.min(visibleIndex, storage.retainFrom(bytesMax / 2)));
+  const isFull = groups.reduce((sum, group) => sum + cacheMemoryOf(group), 0) > memoryBytes;
+  const shareBytes = isFull ? memoryBytes / groups.length : Infinity;
+  for (const group of groups) {
+    const { storage, visibleIndex } = group;
+    if (storage.cachedCount > cachedCountMax) {
+      const old = storage.lastIndex - cachedCountMax / 2;
+      storage.evict(Math.min(visibleIndex, old, group.compactableUpTo("active")));
+    }
+    if (storage.cachedBytes > logBytesMax) {
+      storage.evict(Math.min(visibleIndex, storage.retainFrom(logBytesMax / 2)));
+    }
+    if (cacheMemoryOf(group) > shareBytes) {
+      storage.evict(Math.min(visibleIndex, storage.retainFrom(shareBytes / 2, entryOverheadBytes)));
+    }
   }
+}
+
+function cacheMemoryOf({ storage }: Group): number {
+  return storage.cachedBytes + storage.cachedCount * entryOverheadBytes;
 }
 
 /** The more groups are awake, the less each keeps that no peer needs. */
