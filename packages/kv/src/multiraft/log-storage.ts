@@ -115,8 +115,8 @@ export class LogStorage implements Storage {
   }
 
   /**
-   * Returns the index up to which the cache must be emptied to fit in `bytesMax`, if each entry counts
-   * `overheadBytes` more than its size.
+   * Returns the index up to which the cache must be emptied to fit in `bytesMax`, if each entry counts as its
+   * size plus `overheadBytes`.
    */
   retainFrom(bytesMax: number, overheadBytes = 0): Index {
     let index = this.lastIndex;

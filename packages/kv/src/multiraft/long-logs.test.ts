@@ -57,3 +57,14 @@ test("a peer that was down gets the small entries that have left the cache", () 
     for (const key of ["0", "2499"]) assert.equal(await peers.read(away, key), "x");
     assert.equal(peers.snapshots, 0);
   }));
+
+test("the leader caches the entries that an active peer needs, until it has them", () =>
+  withPeers({}, async (peers, leader, clock) => {
+    peers.lagging = (leader.peer % 3) + 1;
+    await writeSmall(leader, 2_100);
+    await clock.sleep(300);
+    assert.ok(leader.group.storage.cachedCount >= 2_100);
+    peers.lagging = 0;
+    await clock.sleep(3_000);
+    assert.ok(leader.group.storage.cachedCount <= 2_048);
+  }));

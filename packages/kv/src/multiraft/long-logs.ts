@@ -35,9 +35,9 @@ const bytesMin = 64 * 1024;
  */
 const downPeerFactor = 6;
 
-/** Besides its data, a cached entry takes three objects and an allocation, which outweigh a small write. */
+/** The memory that a cached entry takes besides its data: its object, its Buffer and their allocations. */
 const entryOverheadBytes = 512;
-/** A cache holds more entries than this only while a peer that responds still needs them. */
+/** Above this count, a cache is halved. It keeps the entries that an active peer or a snapshot needs. */
 const cachedCountMax = 2_048;
 
 /** What a hibernating group keeps: an election's entries in memory, and little for a restart to read. */
@@ -98,7 +98,7 @@ export class LongLogs {
   }
 }
 
-/** Evicts applied entries from the caches of the awake groups that are too large. */
+/** Evicts applied entries from the awake groups' caches, if these are too large. */
 export function trimCaches(groups: readonly Group[], limits: LogLimits): void {
   const { logBytesMax, memoryBytes = memoryBytesDefault } = limits;
   const isFull = groups.reduce((sum, group) => sum + cacheMemoryOf(group), 0) > memoryBytes;

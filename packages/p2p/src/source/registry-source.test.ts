@@ -161,7 +161,10 @@ test("a registry that falls silent is given up", async (context) => {
   ok(read.ok);
   // Only the body gets a short timeout, because a busy machine can delay the headers.
   const timer = env.clock.timer.bind(env.clock);
-  context.mock.method(env.clock, "timer", (_: number, fire: () => void) => timer(50, fire));
+  context.mock.method(env.clock, "timer", (ms: number, fire: () => void) => {
+    equal(ms, options.stallMs);
+    return timer(50, fire);
+  });
   await rejects(readAll(read.value), { code: "stalled" });
 });
 

@@ -24,7 +24,7 @@ function serve(context: TestContext, handle: Handle, stallMs = 30_000): Promise<
   return listening(context, server);
 }
 
-/** On a busy machine, a short stall time can pass before the server has read the request. */
+/** Starts the stall timer at the request, because a busy machine can take longer to read it. */
 function countStallsFromRequest(server: Server): void {
   const stallMs = server.timeout;
   server.timeout = 0;
@@ -230,7 +230,7 @@ worldTest("a page of another site cannot start an upload", {}, async (world) => 
   await world.expect(200, "GET", "/v2/", { headers: { origin: "https://evil.example" } });
 });
 
-test("a head that comes too slowly is told so, and its connection is closed", async (context) => {
+test("a connection whose head comes too slowly is closed", async (context) => {
   const options = { stallMs: 30_000, headMs: 200 };
   const handler = { handle: () => assert.fail("no request came"), isWorking: () => null };
   const server = await listening(context, createHttpServer(env, handler, options));

@@ -29,6 +29,8 @@ export class ThreePeers {
   /** The peer whose outgoing (`mute`) or incoming (`deaf`) messages are dropped; 0 for none. */
   mute = 0;
   deaf = 0;
+  /** The peer that gets heartbeats but no entries; 0 for none. */
+  lagging = 0;
   /** How long a snapshot takes to arrive. */
   snapshotMs = 1;
   messageMs = 1;
@@ -93,6 +95,7 @@ export class ThreePeers {
     });
     const send = (_: number, message: Message) => {
       if (this.mute === peer || this.deaf === message.to) return;
+      if (this.lagging === message.to && message.entries.length > 0) return;
       if (message.snapshot === null) this.messages += 1;
       else this.snapshots += 1;
       const ms = message.snapshot === null ? this.messageMs : this.snapshotMs;
