@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { readEvents } from "../../events/log.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { setHold } from "../../meta/testing/holds.ts";
 import { replicationStuck } from "./replication.health.ts";
@@ -104,6 +105,13 @@ for (const hasLabels of [true, false]) {
 test("after a loss a comparison waits, and a waiting run can be stopped", async (t) => {
   const [site, replica] = await Promise.all([openSite(t), openPeer(t)]);
   const old = await site.push("library/app:old", "old");
+  // A policy also queues an earlier push whose event has not reached the log yet.
+  await until(async () => {
+    const { events } = await withSnapshot(site.store, (at) =>
+      readEvents(at, { after: 0, limit: 100 }),
+    );
+    return events.some(({ type }) => type === "artifact.pushed");
+  });
   await setHold(site.store, "loss", by().nowMs);
   const { id } = await site.link(replica);
   const full = await startPolicy(site, id);
