@@ -131,6 +131,24 @@ worldTest("each write by a user wins over a version ahead of the clock", {}, asy
   assert.ok((await tombstonesOf(world)).every((tombstone) => tombstone.tag !== tag));
 });
 
+worldTest("a 404 reports a tombstone, unless it is from a wrong clock", {}, async (world) => {
+  const { client } = await setUp(world);
+  const nowMs = world.env.clock.now();
+  const future = nowMs + 2 * tagVersionAheadMsMax;
+  for (const [version, deletedMs, reported] of [
+    [10, nowMs, 10],
+    [future, nowMs, undefined],
+    [10, future, undefined],
+  ] as const) {
+    await runTransaction(world.store, async (transaction) =>
+      ok(await putTombstones(transaction, [{ repository, tag, version, deletedMs }])),
+    );
+    const head = await client.headManifest(reference);
+    assert.ok(!head.ok);
+    assert.equal(head.error.tombstoneVersion, reported);
+  }
+});
+
 worldTest("a deletion must list a user's write, also after an echo", {}, async (world) => {
   const { low, client, outcome, remove } = await setUp(world);
   const nowMs = world.env.clock.now();

@@ -23,12 +23,13 @@ export interface CopyFailure {
   readonly retryAfterMs?: number | null;
 }
 
+/** Does not overwrite a `side` that is already set. */
 export function failedAt(
   side: "source" | "target",
   failure: CopyFailure,
 ): Result<never, CopyFailure> {
   // Only a registry's rejection needs its side. The other codes imply it.
-  return err(failure.status === undefined ? failure : { ...failure, side });
+  return err(failure.status === undefined ? failure : { side, ...failure });
 }
 
 export interface FailureClass {

@@ -4,12 +4,12 @@
 
 import { ok, type Result } from "@sampan/env";
 import type { Reference } from "../../model/index.ts";
-import type { RemoteFailure } from "../requests/failure.ts";
 import { copyBlobs } from "./copy-blobs.ts";
+import type { CopyFailure } from "./copy-failure.ts";
 import {
-  type Expected,
   isCurrent,
   listReferrers,
+  type ManifestWrite,
   type Planned,
   putManifest,
 } from "./copy-manifests.ts";
@@ -23,18 +23,19 @@ interface Restored {
 /** Call it after the push of the root. Pushes those of `expected` that the target lacks. */
 export async function restoreLost(
   copying: Planned,
-  expected: readonly Expected[],
-): Promise<Result<Restored, RemoteFailure>> {
+  expected: readonly ManifestWrite[],
+): Promise<Result<Restored, CopyFailure>> {
   const { source, target, plan } = copying;
   const { signal } = source;
-  const lost = await findLost(copying, expected);
+  const found = await findLost(copying, expected);
+  if (!found.ok) return found;
+  const lost = found.value;
   const manifests = lost.map((write) => write.planned);
   if (lost.length === 0) return ok({ manifests, bytes: 0 });
   const tally = await copyBlobs(copying, blobsOf(manifests));
   if (!tally.ok) return tally;
   for (const write of lost) {
-    const tagVersion = write.isBlocked ? undefined : write.tagVersion;
-    const put = await putManifest(target, { ...write, tagVersion }, signal);
+    const put = await putManifest(target, write, signal);
     if (!put.ok) return put;
   }
   const subjects = [
@@ -46,18 +47,20 @@ export async function restoreLost(
 
 async function findLost(
   { source, target, plan }: Planned,
-  expected: readonly Expected[],
-): Promise<Expected[]> {
+  expected: readonly ManifestWrite[],
+): Promise<Result<ManifestWrite[], CopyFailure>> {
   const isMissing = async (reference: Reference) => {
     const head = await target.repository.headManifest(reference, source.signal);
     return !head.ok && head.error.code === "not-found";
   };
-  const lost: Expected[] = [];
+  const lost: ManifestWrite[] = [];
   for (const write of expected) {
     if (!(await isMissing(write.reference))) continue;
-    if (!isAccessory(write.planned) || (await isCurrent(source, write))) lost.push(write);
+    const current = isAccessory(write.planned) ? await isCurrent(source, write) : ok(true);
+    if (!current.ok) return current;
+    if (current.value) lost.push(write);
   }
-  if (lost.length === 0) return lost;
+  if (lost.length === 0) return ok(lost);
   // A deletion after the push of the root stands.
-  return (await isMissing({ type: "digest", digest: plan.root.digest })) ? [] : lost;
+  return ok((await isMissing({ type: "digest", digest: plan.root.digest })) ? [] : lost);
 }

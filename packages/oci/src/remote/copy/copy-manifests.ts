@@ -13,6 +13,7 @@ import { updateReferrersTag } from "../distribution/referrers-tag.ts";
 import type { RemoteFailure } from "../requests/failure.ts";
 import { isSuperseded, type WriteState } from "../tag-versions.ts";
 import type { Copying } from "./copy-blobs.ts";
+import { type CopyFailure, failedAt } from "./copy-failure.ts";
 import { type CopyPlan, type CopySource, isAccessory, type PlannedManifest } from "./copy-plan.ts";
 import type { CopyTarget } from "./copy-target.ts";
 
@@ -27,8 +28,11 @@ export interface ManifestWrite {
   readonly isPresent: boolean;
 }
 
-/** What the target has under a reference. `outdated` needs a new version or push time. */
-type Comparison = "missing" | "present" | "outdated" | "kept";
+/**
+ * What the target has under a reference. `outdated` needs a new version or push time, and `deleted` is a
+ * tombstone that will refuse the push.
+ */
+type Comparison = "missing" | "present" | "outdated" | "kept" | "deleted";
 
 export interface FoundWrites {
   readonly writes: readonly ManifestWrite[];
@@ -49,6 +53,12 @@ export async function findWrites(
   const root = await compare(target, writeOf(target, plan, plan.root), signal);
   if (!root.ok) return root;
   if (root.value === "kept") return ok("kept");
+  if (root.value === "deleted") {
+    // The children and accessories of an image that stays deleted must not come back.
+    const hasImage = await isStored(target, plan.root.digest, signal);
+    if (!hasImage.ok) return hasImage;
+    if (!hasImage.value) return ok("kept");
+  }
   const countsOnTags =
     root.value !== "present" &&
     target.carryTagVersion === true &&
@@ -56,7 +66,7 @@ export async function findWrites(
   const stored = countsOnTags ? await isStored(target, plan.root.digest, signal) : ok(false);
   const ifStored = stored.ok && stored.value;
   const writes: ManifestWrite[] = [];
-  const hasChildren = target.assumeChildren === true && root.value !== "missing";
+  const hasChildren = target.assumeChildren === true && !isAbsent(root.value);
   const children = hasChildren ? requiredManifests(plan.root.manifest) : [];
   const assumed = new Set(children.map(({ digest }) => digest));
   for (const planned of plan.manifests) {
@@ -64,13 +74,15 @@ export async function findWrites(
     const write = writeOf(target, plan, planned);
     const found = planned === plan.root ? root : await compare(target, write, signal);
     if (!found.ok) return found;
-    if (found.value === "missing") writes.push(write);
+    if (isAbsent(found.value)) writes.push(write);
     // Only tags and the root are corrected: an untagged child or accessory is never listed by time.
     const isListed = planned === plan.root || planned.tag !== null;
     if (found.value === "outdated" && isListed) writes.push({ ...write, isPresent: true });
   }
   return ok({ writes, ifStored });
 }
+
+const isAbsent = (found: Comparison): boolean => found === "missing" || found === "deleted";
 
 function writeOf(target: CopyTarget, plan: CopyPlan, planned: PlannedManifest): ManifestWrite {
   let reference: Reference = { type: "digest", digest: planned.digest };
@@ -91,6 +103,8 @@ async function compare(
   const { planned, reference, tagVersion } = write;
   const mustKeep = target.existing === "keep" && reference.type === "tag";
   const found = await readState(target, reference, signal);
+  if (!found.ok && tagVersion !== undefined && tagVersion < (found.error.tombstoneVersion ?? 0))
+    return ok("deleted");
   // Some registries reject a HEAD on a repository that does not exist yet. The push reports any
   // real error, but must not be risked if it could overwrite a tag that has to stay.
   if (!found.ok) return mustKeep && found.error.code !== "not-found" ? found : ok("missing");
@@ -126,23 +140,17 @@ async function readState(
   return await repository.getManifest(reference, signal);
 }
 
-/** A child or an accessory that the target must have once the root is written. */
-export interface Expected extends ManifestWrite {
-  /** True if it was refused because of a tombstone from the deletion of its image. */
-  readonly isBlocked: boolean;
-}
-
 export interface ManifestsPut {
   /** True if the target has a newer version of the root's tag. */
   readonly isSuperseded: boolean;
-  /** Empty if the root was not written. */
-  readonly expected: readonly Expected[];
+  /** The children and accessories that the target must have. Empty if the root was not written. */
+  readonly expected: readonly ManifestWrite[];
 }
 
 export async function putManifests(
   copying: Planned,
   { writes, ifStored }: FoundWrites,
-): Promise<Result<ManifestsPut, RemoteFailure>> {
+): Promise<Result<ManifestsPut, CopyFailure>> {
   const { target, plan } = copying;
   const { signal } = copying.source;
   const outcomes = new Map<PlannedManifest, PartOutcome>();
@@ -174,7 +182,7 @@ function expectedOf(
   target: CopyTarget,
   plan: CopyPlan,
   outcomes: ReadonlyMap<PlannedManifest, PartOutcome>,
-): Expected[] {
+): ManifestWrite[] {
   const tagged = new Set(plan.manifests.flatMap(({ tag, digest }) => (tag === null ? [] : digest)));
   return plan.manifests.flatMap((planned) => {
     const outcome = outcomes.get(planned);
@@ -183,21 +191,22 @@ function expectedOf(
     // A child that was missing belonged to no image at the target, so no deletion takes it along.
     const isNewChild = outcome === "done" && !isAccessory(planned);
     if (planned === plan.root || isTwin || isNewChild || outcome === "deleted") return [];
-    return { ...writeOf(target, plan, planned), isBlocked: outcome === "blocked" };
+    return writeOf(target, plan, planned);
   });
 }
 
-/** `deleted`: the accessory was deleted on purpose. `blocked`: it was deleted with its image. */
-type PartOutcome = "done" | "deleted" | "blocked";
+/** `deleted`: a user has deleted the accessory at either site, or replaced it at the source. */
+type PartOutcome = "done" | "deleted";
 
 /**
  * Pushes a child or an accessory. A target that deletes an image also leaves tombstones for its accessory
- * tags, and they must not strip the image of its signatures when the source brings it back.
+ * tags, and they must not strip the image of its signatures when the source brings it back. Such a tag is
+ * restored before its image, because afterwards its tombstone looks like that of a deliberate deletion.
  */
 async function putPart(
   { source, target, plan }: Planned,
   write: ManifestWrite,
-): Promise<Result<PartOutcome, RemoteFailure>> {
+): Promise<Result<PartOutcome, CopyFailure>> {
   const { root, manifests } = plan;
   const { signal } = source;
   const put = await putManifest(target, write, signal);
@@ -206,12 +215,11 @@ async function putPart(
   const { tag } = write.planned;
   const { digest } = manifests.find((each) => tag?.startsWith(referrersTag(each.digest))) ?? root;
   const hasImage = await isStored(target, digest, signal);
-  const isRootOlder = (root.content.tagVersion ?? 0) <= (write.tagVersion ?? 0);
-  if (!hasImage.ok) return isRootOlder ? ok("deleted") : hasImage;
+  if (!hasImage.ok) return hasImage;
   if (hasImage.value) return ok("deleted");
-  // The root's tag may be refused too, so `restoreLost` pushes this one after the root.
-  if (isRootOlder) return ok("blocked");
-  if (!(await isCurrent(source, write))) return ok("deleted");
+  const current = await isCurrent(source, write);
+  if (!current.ok) return current;
+  if (!current.value) return ok("deleted");
   const restored = await putManifest(target, { ...write, tagVersion: undefined }, signal);
   return restored.ok ? ok("done") : restored;
 }
@@ -222,7 +230,7 @@ async function isStored(
   signal: AbortSignal | undefined,
 ): Promise<Result<boolean, RemoteFailure>> {
   const head = await repository.headManifest({ type: "digest", digest }, signal);
-  // A pull policy answers 412 for an image that is there, for example without its signature.
+  // A pull policy answers this pull-scoped HEAD with 412 for an image that is there, for example unsigned.
   if (head.ok || head.error.status === 412) return ok(true);
   return head.error.code === "not-found" ? ok(false) : head;
 }
@@ -231,9 +239,10 @@ async function isStored(
 export async function isCurrent(
   { repository, signal }: CopySource,
   { planned, reference }: ManifestWrite,
-): Promise<boolean> {
+): Promise<Result<boolean, CopyFailure>> {
   const head = await repository.headManifest(reference, signal);
-  return head.ok && (head.value.digest ?? planned.digest) === planned.digest;
+  if (head.ok) return ok((head.value.digest ?? planned.digest) === planned.digest);
+  return head.error.code === "not-found" ? ok(false) : failedAt("source", head.error);
 }
 
 export async function putManifest(

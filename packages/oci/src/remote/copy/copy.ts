@@ -73,7 +73,7 @@ async function writePlan(
   }
   const put = await putManifests(copying, { writes, ifStored });
   // The target has deleted the image meanwhile, so its accessories must be copied too.
-  if (ifStored && !put.ok && put.error.errors.some(({ code }) => code === "MANIFEST_BLOB_UNKNOWN"))
+  if (ifStored && !put.ok && put.error.errors?.some(({ code }) => code === "MANIFEST_BLOB_UNKNOWN"))
     return await writePlan(copying, { isRetry: true });
   if (!put.ok) return failedAt("target", put.error);
   const restored = await restoreLost(copying, put.value.expected);

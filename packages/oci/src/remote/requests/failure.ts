@@ -3,7 +3,7 @@
 
 import { IoError } from "@sampan/env";
 import type { ErrorEntry } from "../../model/index.ts";
-import { parseErrorBody } from "../../model/index.ts";
+import { parseErrorBody, parseTagVersion, tagVersionHeader } from "../../model/index.ts";
 import type { HttpResponse } from "../http-client.ts";
 import { effectiveStatus, parseAnnouncedWait } from "./announced-wait.ts";
 
@@ -23,6 +23,8 @@ export interface RemoteFailure {
   readonly message: string;
   /** The wait that the response announces. */
   readonly retryAfterMs: number | null;
+  /** Set if a Sampan reports that the tag was deleted (tag-versions.ts). */
+  readonly tombstoneVersion?: number;
 }
 
 export const errorBodyBytesMax = 64 * 1024;
@@ -49,12 +51,14 @@ export async function readFailure(response: HttpResponse, what: string): Promise
   const message = `${what} returned ${response.status}${said === "" ? "" : ` (${said})`}`;
   if (status >= 500) throw new IoError("server-error", message);
   if (status < 400) throw new IoError("protocol", message);
+  const tombstoneVersion = parseTagVersion(response.header(tagVersionHeader) ?? "");
   return {
     code: codes[status] ?? "refused",
     status,
     errors,
     message,
     retryAfterMs: parseAnnouncedWait(response),
+    ...(status === 404 && tombstoneVersion !== null && { tombstoneVersion }),
   };
 }
 

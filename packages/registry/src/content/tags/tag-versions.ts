@@ -10,9 +10,10 @@
 // Once a tombstone is dropped, a site that never received the deletion can bring the tag back.
 
 import { assert } from "@sampan/env";
+import { isFuture } from "@sampan/env/deadlines";
 import type { Key, Range, Reader, Transaction } from "@sampan/kv/txn";
 import type { RepositoryName, SeenPushes, Tag, TagState } from "@sampan/oci/model";
-import { computeDigest, digestHex } from "@sampan/oci/model";
+import { computeDigest, digestHex, tagVersionAheadMsMax } from "@sampan/oci/model";
 import type { ProjectName } from "../../core/project-name.ts";
 import { projectOf } from "../../core/project-name.ts";
 import { fields, project, repository, tag, u32 } from "../../meta/key-formats.ts";
@@ -114,6 +115,18 @@ export async function readTagState(reader: Reader, name: TagName): Promise<TagSt
   const keys = [tagRecords.key(name), tombstoneKey(name)];
   const [record = null, tombstone = null] = await reader.getMany(keys);
   return tagStateOf(record, tombstone);
+}
+
+/** Returns the version of the tag's tombstone, unless a wrong clock may let a lower version pass. */
+export async function readTombstoneVersion(
+  reader: Reader,
+  name: TagName,
+  nowMs: number,
+): Promise<number | null> {
+  if (projectOf(name.repository) === null) return null;
+  const tombstone = await tombstones.readable.get(reader, tombstoneId(name));
+  if (tombstone === null || isFuture(tombstone.deletedMs, nowMs)) return null;
+  return tombstone.version > nowMs + tagVersionAheadMsMax ? null : tombstone.version;
 }
 
 /** Returns the version of a user's write. It is above the stored one even if the clock went back. */

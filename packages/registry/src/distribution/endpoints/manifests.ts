@@ -65,6 +65,7 @@ import {
   carriedCauseOf,
   carriedSeenOf,
   carriedVersionOf,
+  tombstoneHeadersOf,
   versionHeadersOf,
 } from "./tag-versions.ts";
 
@@ -252,8 +253,9 @@ function badReference(call: Call, error: "tag-invalid" | "digest-invalid" | "dig
   return failureReply(error, { detail: { digest: call.argument } });
 }
 
-function unknownManifest(call: Call, message: string | null = null): Reply {
+function unknownManifest(call: Call, message: string | null = null, headers: string[] = []): Reply {
   return failureReply("manifest-unknown", {
+    headers,
     ...(message !== null && { message }),
     detail: { name: call.repository, reference: call.argument },
   });
@@ -264,15 +266,16 @@ function unknownManifest(call: Call, message: string | null = null): Reply {
  * extra read.
  */
 async function missing(context: DistributionContext, call: Call): Promise<Reply> {
-  const [repository, reason] = await withSnapshot(context.store, (reader) =>
+  const [repository, reason, headers] = await withSnapshot(context.store, (reader) =>
     Promise.all([
       findRepository(reader, call.repository),
       // The response to a HEAD has no message, and a caller who may delete need not be allowed to pull.
       call.request.method === "GET" ? whyNoCopy(reader, call.repository, call.argument) : null,
+      tombstoneHeadersOf(reader, call, context.env.clock.now()),
     ]),
   );
-  if (repository !== null) return unknownManifest(call, reason);
-  return failureReply("name-unknown", { detail: { name: call.repository } });
+  if (repository !== null) return unknownManifest(call, reason, headers);
+  return failureReply("name-unknown", { headers, detail: { name: call.repository } });
 }
 
 /** A digest deletes the artifact with its tags and dependants; a tag deletes only that tag. */

@@ -1,9 +1,11 @@
 // The Sampan-* headers of manifest requests (@sampan/oci, remote/tag-versions.ts).
 
 import type { TrustedTime } from "@sampan/env";
+import type { Reader } from "@sampan/kv/txn";
 import {
   causeHeader,
   copyOfHeader,
+  parseReference,
   parseTagVersion,
   pushTimeHeader,
   type SeenPushes,
@@ -16,7 +18,7 @@ import {
 } from "@sampan/oci/model";
 import type { ManifestStat } from "../../content/manifests/manifests.ts";
 import { agesOf, isOwnWrite } from "../../content/tags/tag-ages.core.ts";
-import { seenPushesMax } from "../../content/tags/tag-versions.ts";
+import { readTombstoneVersion, seenPushesMax } from "../../content/tags/tag-versions.ts";
 import type { Cause } from "../../core/cause.ts";
 import type { DistributionContext } from "../context.ts";
 import { failureReply, type Reply } from "../reply.ts";
@@ -99,4 +101,18 @@ export function versionHeadersOf(found: ManifestStat, clock: TrustedTime): strin
   if (ageMsMin !== undefined) headers.push(tagAgeMinHeader, String(ageMsMin));
   if (ageMsMax !== undefined) headers.push(tagAgeMaxHeader, String(ageMsMax));
   return headers;
+}
+
+/** Returns the names and values of the headers for a 404. */
+export async function tombstoneHeadersOf(
+  reader: Reader,
+  { request, repository, argument }: Call,
+  nowMs: number,
+): Promise<string[]> {
+  if (request.method !== "HEAD" || headerOf(request, tagVersionHeader) === null) return [];
+  const reference = parseReference(argument);
+  if (!reference.ok || reference.value.type !== "tag") return [];
+  const { tag } = reference.value;
+  const version = await readTombstoneVersion(reader, { repository, tag }, nowMs);
+  return version === null ? [] : [tagVersionHeader, String(version)];
 }
