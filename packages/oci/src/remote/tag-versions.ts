@@ -11,7 +11,8 @@
 // only the write that it deleted, and never a later one at another site.
 //
 //   HEAD, GET of a tag    `Sampan-Tag-Version: ?` asks for the version in the same response header.
-//                         The 404 of a HEAD has that of a tombstone which refuses every lower version.
+//                         A HEAD's 404 has the version of the tag's tombstone, unless a wrong clock may have
+//                         written it. So a client that may pull can learn that a tag has existed.
 //   PUT of a tag          With `Sampan-Tag-Version: N`, a newer state is stored with version N. If the
 //                         tag has this digest, only its version rises, if at all. Otherwise: 412.
 //   DELETE of a tag       With N, a newer tombstone is stored with version N, even if the tag does not
@@ -48,8 +49,10 @@
 //
 // The deletion of an image leaves tombstones for its accessory tags, which look like deliberate ones once the
 // image is back. So a PUT that counts on those tags has `Sampan-If-Stored: true`, which 0.5.0 ignores. If the
-// repository no longer has the manifest, it gets MANIFEST_BLOB_UNKNOWN and changes nothing. Release 0.5.0
-// reports no tombstone either, so it can get back the accessory tags of an image whose own tag it refuses.
+// repository no longer has the manifest, it gets MANIFEST_BLOB_UNKNOWN and changes nothing. A copy restores
+// those tags before the image, unless a HEAD has shown that the image's own tag will be refused. If it is
+// refused all the same, as by 0.5.0 or a quota, they stay without their image, which does less harm than an
+// image without its signature.
 //
 // A PUT or DELETE may have `Sampan-Cause: import`, or `Sampan-Cause: replication N` with the ID of the
 // sender's execution. It only labels the change in the tag's history and in the recycle bin.

@@ -29,10 +29,10 @@ export interface ManifestWrite {
 }
 
 /**
- * What the target has under a reference. `outdated` needs a new version or push time, and `deleted` is a
- * tombstone that will refuse the push.
+ * What the target has under a reference. `outdated` needs a new version or push time, and `tombstone`
+ * will refuse the push.
  */
-type Comparison = "missing" | "present" | "outdated" | "kept" | "deleted";
+type Comparison = "missing" | "present" | "outdated" | "kept" | "tombstone";
 
 export interface FoundWrites {
   readonly writes: readonly ManifestWrite[];
@@ -40,7 +40,7 @@ export interface FoundWrites {
   readonly ifStored: boolean;
 }
 
-/** Returns `kept` if the root's tag must stay as it is. */
+/** Returns `kept` if the root's tag must stay as it is, or its image must stay deleted. */
 export async function findWrites(
   target: CopyTarget,
   plan: CopyPlan,
@@ -53,7 +53,7 @@ export async function findWrites(
   const root = await compare(target, writeOf(target, plan, plan.root), signal);
   if (!root.ok) return root;
   if (root.value === "kept") return ok("kept");
-  if (root.value === "deleted") {
+  if (root.value === "tombstone") {
     // The children and accessories of an image that stays deleted must not come back.
     const hasImage = await isStored(target, plan.root.digest, signal);
     if (!hasImage.ok) return hasImage;
@@ -82,7 +82,7 @@ export async function findWrites(
   return ok({ writes, ifStored });
 }
 
-const isAbsent = (found: Comparison): boolean => found === "missing" || found === "deleted";
+const isAbsent = (found: Comparison): boolean => found === "missing" || found === "tombstone";
 
 function writeOf(target: CopyTarget, plan: CopyPlan, planned: PlannedManifest): ManifestWrite {
   let reference: Reference = { type: "digest", digest: planned.digest };
@@ -104,7 +104,7 @@ async function compare(
   const mustKeep = target.existing === "keep" && reference.type === "tag";
   const found = await readState(target, reference, signal);
   if (!found.ok && tagVersion !== undefined && tagVersion < (found.error.tombstoneVersion ?? 0))
-    return ok("deleted");
+    return ok("tombstone");
   // Some registries reject a HEAD on a repository that does not exist yet. The push reports any
   // real error, but must not be risked if it could overwrite a tag that has to stay.
   if (!found.ok) return mustKeep && found.error.code !== "not-found" ? found : ok("missing");
@@ -230,7 +230,8 @@ async function isStored(
   signal: AbortSignal | undefined,
 ): Promise<Result<boolean, RemoteFailure>> {
   const head = await repository.headManifest({ type: "digest", digest }, signal);
-  // A pull policy answers this pull-scoped HEAD with 412 for an image that is there, for example unsigned.
+  // A pull policy answers 412 for an image that is there, for example without its signature. It would
+  // answer 404 if the token had the scope to push.
   if (head.ok || head.error.status === 412) return ok(true);
   return head.error.code === "not-found" ? ok(false) : head;
 }

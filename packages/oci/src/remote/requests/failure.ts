@@ -23,7 +23,7 @@ export interface RemoteFailure {
   readonly message: string;
   /** The wait that the response announces. */
   readonly retryAfterMs: number | null;
-  /** Set if a Sampan reports that the tag was deleted (tag-versions.ts). */
+  /** Set if a Sampan reports the tag's tombstone, which it need not do (tag-versions.ts). */
   readonly tombstoneVersion?: number;
 }
 
