@@ -29,18 +29,23 @@ interface Node {
 }
 
 /** Starts the nodes and waits until they hibernate. The network loses what `isLost` selects. */
-async function startNodes(world: SimulatedWorld, isLost: (message: Message) => boolean) {
+async function startNodes(
+  world: SimulatedWorld,
+  isLost: (message: Message) => boolean,
+  { initial = members, down = [] as number[], delayMs = 1 } = {},
+) {
   const { clock } = world.env;
   const nodes = new Map<number, Node>();
   const send = (group: number, message: Message, rests?: boolean) => {
     if (isLost(message)) return;
-    clock.timer(1, () => nodes.get(message.to)?.groups.receive(group, message, rests));
+    clock.timer(delayMs, () => nodes.get(message.to)?.groups.receive(group, message, rests));
   };
-  for (const peer of peers) {
+  const stateOf = (_: number, peer: number) => (down.includes(peer) ? "down" : "up");
+  for (const peer of peers.filter((each) => !down.includes(each))) {
     const { data, life, logs } = new FailingNode(world, `node-${peer}`);
-    const groups = new Groups(life.env, { logs, data, send }, options);
+    const groups = new Groups(life.env, { logs, data, send, stateOf }, options);
     const batch = createWriteBatch();
-    putNewGroup(batch, id, members);
+    putNewGroup(batch, id, initial);
     await data.write(batch, { sync: true });
     const group = await groups.open({ id, peer, machine: createPlainStateMachine(range) });
     void groups.run(new AbortController().signal);
@@ -126,3 +131,20 @@ for (const [role, ids] of Object.entries(members)) {
     await world.drive(run());
   });
 }
+
+test("peers without a quorum hibernate although their pre-votes are in flight", async () => {
+  for (const delayMs of [100, 300, 900]) {
+    const world = createSimulatedWorld(delayMs);
+    const run = async (): Promise<void> => {
+      const initial = { voters: peers, learners: [] };
+      const all = await startNodes(world, () => false, { initial, down: [3, 4], delayMs });
+      await world.env.clock.sleep(5_000);
+      assert.deepEqual(
+        all.map(({ group }) => group.isHibernating),
+        [true, true],
+        `${delayMs} ms`,
+      );
+    };
+    await world.drive(run());
+  }
+});

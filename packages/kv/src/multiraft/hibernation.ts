@@ -97,8 +97,8 @@ export class Hibernation {
     // The last heartbeat before hibernation gets responses too.
     if (type === "heartbeat-response")
       return this.isHibernating && !(term === this.#node.status.term && this.#hasWholeLog(from));
-    // Peers without a quorum would keep each other awake. A pre-vote changes no term, but its response can.
-    if (type === "pre-vote" || (type === "pre-vote-response" && !this.isHibernating))
+    // Peers without a quorum would keep each other awake.
+    if (type === "pre-vote" || type === "pre-vote-response")
       return this.#node.status.leader !== noPeer || this.#hasQuorum();
     return true;
   }
@@ -115,8 +115,12 @@ export class Hibernation {
     return !this.#hasWholeLog(peer) && !this.#isDown(peer) && !this.#canLeaveBehind(peer);
   }
 
-  /** Returns true for a message with which a stuck peer looks for the leader that has left it behind. */
-  ignores({ from, type }: Message): boolean {
+  /** Returns true for a message that a hibernating peer drops. */
+  ignores(message: Message): boolean {
+    const { from, type } = message;
+    // Unlike a pre-vote, its response can change the term, which only an awake peer may do.
+    if (type === "pre-vote-response") return this.isHibernating && !this.isActivity(message);
+    // A stuck peer looks for the leader that has left it behind.
     if (this.#state !== "hibernating" || (type !== "pre-vote" && type !== "read-index"))
       return false;
     const { leader } = this.#node.status;
