@@ -68,7 +68,7 @@ export class Raft {
   uncheckedTimeouts = 0;
   /** A leader checks its quorum once in this many election timeouts, or less often while it backs off. */
   quorumTimeouts = 1;
-  /** In ticks. Randomized on each role change, so that peers rarely campaign at the same time. */
+  /** In ticks. Random, so that peers rarely campaign at the same time. A pre-vote does not renew it. */
   electionTimeout = 0;
 
   // Leader state.

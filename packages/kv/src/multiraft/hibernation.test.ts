@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { errorCode } from "@sampan/env";
 import { createSimulatedWorld, type SimulatedWorld } from "@sampan/env/simulated";
-import type { Message } from "@sampan/raft";
+import { type Message, newMessage, noPeer } from "@sampan/raft";
 import { createWriteBatch } from "../engine/write-batch.ts";
 import type { Group } from "./group.ts";
 import { putNewGroup } from "./group-records.ts";
@@ -147,4 +147,33 @@ test("peers without a quorum hibernate although their pre-votes are in flight", 
     };
     await world.drive(run());
   }
+});
+
+test("a peer without a quorum drops a late pre-vote response, and campaigns once it has one", async () => {
+  const world = createSimulatedWorld(1);
+  const { clock } = world.env;
+  const down: number[] = [];
+  const isLost = ({ from, to }: Message) => down.includes(from) || down.includes(to);
+  const run = async (): Promise<void> => {
+    const all = await startNodes(world, isLost, { initial: { voters: peers, learners: [] }, down });
+    const node = all.find(({ group }) => group.node.status.role !== "leader");
+    assert.ok(node !== undefined);
+    const { groups, group } = node;
+    const to = group.node.status.id;
+    down.push(...peers.filter((peer) => peer !== to));
+    groups.reviewHibernating();
+    await clock.sleep(15_000);
+    const { leader, term } = group.node.status;
+    assert.deepEqual([group.isHibernating, leader], [true, noPeer]);
+
+    const late = { from: to === 1 ? 2 : 1, term: term + 5, reject: true };
+    groups.receive(id, newMessage("pre-vote-response", to, late));
+    assert.deepEqual([group.isHibernating, group.node.status.term], [true, term]);
+
+    down.length = 0;
+    groups.reviewHibernating();
+    await clock.sleep(5_000);
+    assert.notEqual(group.node.status.leader, noPeer);
+  };
+  await world.drive(run());
 });

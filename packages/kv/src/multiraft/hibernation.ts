@@ -3,7 +3,7 @@
 // A leader hibernates once all peers have its log, other than those whose nodes are down or stuck. It
 // announces that in a last heartbeat, and the followers hibernate with it. A peer without a leader
 // hibernates while too many nodes are down to elect one, or while it is stuck itself. A peer wakes for
-// any request or message that could change its term, role or log.
+// any request or message that could change its term, role or log, unless it drops that message.
 
 import type { Clock } from "@sampan/env";
 import {
@@ -118,9 +118,10 @@ export class Hibernation {
   /** Returns true for a message that a hibernating peer drops. */
   ignores(message: Message): boolean {
     const { from, type } = message;
-    // Unlike a pre-vote, its response can change the term, which only an awake peer may do.
+    // A pre-vote response can change the term, which only an awake peer may do. The peer asks again
+    // when it wakes.
     if (type === "pre-vote-response") return this.isHibernating && !this.isActivity(message);
-    // A stuck peer looks for the leader that has left it behind.
+    // Drop the messages with which a stuck peer looks for the leader that has left it behind.
     if (this.#state !== "hibernating" || (type !== "pre-vote" && type !== "read-index"))
       return false;
     const { leader } = this.#node.status;
