@@ -73,8 +73,11 @@ export async function checkFeaturesOff(
   await waitFor(
     "an upgraded PD leader to wait for the old node",
     async () => {
-      if ((await cluster.pdLeader()) !== heir)
+      if ((await cluster.pdLeader()) !== heir) {
+        // The leader skips a transfer to a member that has not caught up since its restart.
         await callPd(cluster, "POST", `leader/transfer/${heir?.name}`);
+        return false;
+      }
       const features = (await cluster.page("features")) as Features;
       return features.every(({ enabled, name, waitingFor }) =>
         featuresOf[version].includes(name) ? enabled : !enabled && waitingFor.includes(old),
