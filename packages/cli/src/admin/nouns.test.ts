@@ -2,8 +2,14 @@
 
 import { equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
+import { setTimeout } from "node:timers/promises";
 import { buildModel } from "@sampan/oci/testing";
-import { pushContent, pushImage, startAdminSession } from "../testing/admin-session.ts";
+import {
+  pushContent,
+  pushImage,
+  startAdminSession,
+  waitForOutput,
+} from "../testing/admin-session.ts";
 import { password, run } from "../testing/running-server.ts";
 
 test("projects and their contents", async (context) => {
@@ -160,10 +166,11 @@ test("robots log in with the secret that was shown once, until it is renewed", a
 test("what goes on in the server", async (context) => {
   const { sampan } = await startAdminSession(context);
   await sampan("project create team-a");
-  // A sequencer brings events into their order.
-  const isListed = async () => (await sampan("audit list --project team-a -q")) !== "";
-  for (let count = 0; !(await isListed()); count += 1) ok(count < 100, "no event came");
-  await sampan("audit list --project team-a", /^\S+ +admin +create +project +done +team-a$/m);
+  await waitForOutput(
+    sampan,
+    "audit list --project team-a",
+    /^\S+ +admin +create +project +done +team-a$/m,
+  );
   await sampan(
     "audit list --project team-a --details",
     /127\.0\.0\.1 +password:1 +.*project_name: team-a/,
@@ -236,6 +243,7 @@ test("what happens is followed as it happens", async (context) => {
   for (let count = 0; !terminal.output().includes("team-"); count += 1) {
     ok(count < 100, "nothing came");
     await sampan(`project create team-${count}`);
+    await setTimeout(100);
   }
   terminal.stop();
   equal(await following, 0);

@@ -2,7 +2,7 @@
 
 import { equal, match } from "node:assert/strict";
 import { test } from "node:test";
-import { pushImage, startAdminSession } from "../testing/admin-session.ts";
+import { pushImage, startAdminSession, waitForOutput } from "../testing/admin-session.ts";
 
 test("projects, images, tags and roles are accepted as they are printed", async (context) => {
   const { sampan, url } = await startAdminSession(context);
@@ -11,7 +11,7 @@ test("projects, images, tags and roles are accepted as they are printed", async 
 
   await sampan(`project show ${host}/library`, /^library\n/);
   await sampan(`repo ls ${url}/library/ -q`, /^library\/app\n$/);
-  await sampan(`audit list --project ${host}/library --since PT1H`, /library\/app/);
+  await waitForOutput(sampan, `audit list --project ${host}/library --since PT1H`, /library\/app/);
   await sampan("project show docker://docker.io/library", /with sampan artifact copy/, { code: 2 });
   await sampan("repo show library/app:one", /^library\/app\n/);
   await sampan("repo delete library/app:one --yes", /invalid repository/, { code: 2 });

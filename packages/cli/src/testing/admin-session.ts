@@ -1,8 +1,9 @@
 // Starts a server, pushes images to it and checks the results of admin commands.
 
-import { equal, match } from "node:assert/strict";
+import { equal, match, ok } from "node:assert/strict";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
+import { setTimeout } from "node:timers/promises";
 import { buildImage, buildLayer, type TestModel } from "@sampan/oci/testing";
 import { createDirectory, password, run, up } from "./running-server.ts";
 import type { TestTerminalOptions } from "./terminal.ts";
@@ -31,6 +32,16 @@ export async function startAdminSession(
     return ran.out;
   };
   return { sampan, url };
+}
+
+/** Repeats the command until its output matches, because events reach the audit log in the background. */
+export async function waitForOutput(sampan: Sampan, line: string, expected: RegExp): Promise<void> {
+  for (let tries = 1; ; tries += 1) {
+    const output = await sampan(line);
+    if (expected.test(output)) return;
+    ok(tries < 600, `${line}: no match for ${expected} in:\n${output}`);
+    await setTimeout(50);
+  }
 }
 
 const authorization = `Basic ${Buffer.from(`admin:${password}`).toString("base64")}`;
