@@ -5,9 +5,8 @@ import { assert } from "../assertion.ts";
 import { type LastChange, lastChangeUnknown } from "../last-change.ts";
 import { type Modify, putValue, putWrite } from "../modify.ts";
 import { longValueOf, type Mutation, shortValueOf } from "../mutation.ts";
-import type { MvccReader } from "../mvcc-reader.ts";
+import { type MvccReader, newestWriteSince } from "../mvcc-reader.ts";
 import { err, ok, type Result } from "../result.ts";
-import { timestampMax } from "../timestamp.ts";
 import { lastChangeBefore } from "../visible-put.ts";
 import { newWrite } from "../write-record.ts";
 import { checkConflict, type Locked, type WriteConflict } from "./check-conflict.ts";
@@ -26,7 +25,11 @@ export function onePhaseCommit(
     const { key } = mutation;
     const lock = reader.lock(key);
     if (lock !== null) return err({ code: "locked", key, lock });
-    const conflict = checkConflict(reader.seekWrite(key, timestampMax), key, times.startTs);
+    const conflict = checkConflict(
+      newestWriteSince(reader, key, times.startTs),
+      key,
+      times.startTs,
+    );
     if (conflict !== null) return err(conflict);
     const lastChange = lastChangeBefore(reader, mutation, null);
     modifies.push(...onePhaseModifies(mutation, times, lastChange));

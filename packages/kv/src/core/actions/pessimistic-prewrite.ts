@@ -3,8 +3,8 @@
 
 import type { Lock } from "../lock-record.ts";
 import type { Key } from "../mutation.ts";
-import type { MvccReader } from "../mvcc-reader.ts";
-import { type Timestamp, timestampMax } from "../timestamp.ts";
+import { type CommittedWrite, type MvccReader, newestWriteSince } from "../mvcc-reader.ts";
+import type { Timestamp } from "../timestamp.ts";
 import { checkConflict, type Locked, type WriteConflict } from "./check-conflict.ts";
 
 export interface PessimisticPrewrite {
@@ -18,7 +18,7 @@ export interface PessimisticPrewrite {
   readonly check: "lock" | "none" | "conflict";
   /** The for_update_ts that the key's lock must have, or null to accept any. */
   readonly expectedForUpdateTs: Timestamp | null;
-  /** The client has sent this prewrite before, and may have committed or rolled back since. */
+  /** The client has sent this prewrite before. As in TiKV, a guarded key then allows no newer commit. */
   readonly isRetry: boolean;
 }
 
@@ -55,9 +55,9 @@ export function checkPessimisticPrewrite(
     case "lock":
       return held === null ? checkLostLock(reader, request) : null;
     case "none":
-      return request.isRetry ? checkRetry(reader, request) : null;
+      return checkGuarded(reader, request);
     case "conflict": {
-      const conflict = checkConflict(reader.seekWrite(key, timestampMax), key, startTs);
+      const conflict = checkConflict(newestWriteSince(reader, key, startTs), key, startTs);
       if (conflict?.reason !== "optimistic") return conflict;
       return { ...conflict, reason: "lazy-uniqueness-check" };
     }
@@ -85,26 +85,32 @@ export function inheritBounds(lock: Lock, held: Lock): Lock {
  * start_ts.
  */
 function checkLostLock(reader: MvccReader, request: PrewrittenKey): PessimisticLockNotFound | null {
-  const newest = reader.seekWrite(request.key, timestampMax);
-  const isUnchanged = newest === null || newest.commitTs < request.startTs;
+  const isUnchanged = newestWriteSince(reader, request.key, request.startTs) === null;
   return isUnchanged ? null : notFound(request, "newer-record");
 }
 
 /**
- * A late prewrite must not lock a key after its transaction has ended. Newer rollbacks of other
- * transactions are ignored, because they can be written to a guarded key at any time.
+ * A late prewrite must not lock a key after its transaction has ended. It may be the original request,
+ * which its retry has overtaken, so `isRetry` does not identify it. TiKV remembers recent commits in
+ * memory. This check reads the records, and so also holds after a restart or on a new leader.
+ *
+ * Rollbacks of other transactions are ignored, because they can be written to a guarded key at any time.
  */
-function checkRetry(
+function checkGuarded(
   reader: MvccReader,
   request: PrewrittenKey,
 ): WriteConflict | PessimisticLockNotFound | null {
-  const { key, startTs, forUpdateTs } = request;
-  let found = reader.seekWrite(key, timestampMax);
+  const { key, startTs, forUpdateTs, isRetry } = request;
+  let found = newestWriteSince(reader, key, startTs);
+  if (found === null) return null;
+  // The transaction's own commit is after `forUpdateTs`, and its rollback is at `startTs`.
   while (found !== null && found.commitTs > forUpdateTs) {
-    if (found.write.type !== "rollback") return notFound(request, "newer-record");
-    found = reader.seekWrite(key, found.commitTs - 1n);
+    const { commitTs, write }: CommittedWrite = found;
+    const isRefused = write.type !== "rollback" && (isRetry || write.startTs === startTs);
+    if (isRefused) return notFound(request, "newer-record");
+    found = reader.seekWrite(key, commitTs - 1n);
   }
-  return found?.commitTs === startTs ? checkConflict(found, key, startTs) : null;
+  return checkConflict(reader.seekWrite(key, startTs), key, startTs);
 }
 
 function notFound(

@@ -4,9 +4,9 @@ import type { LastChange } from "../last-change.ts";
 import { type Lock, newLock } from "../lock-record.ts";
 import { type Modify, putLock, putValue } from "../modify.ts";
 import { type Key, longValueOf, type Mutation, shortValueOf } from "../mutation.ts";
-import type { MvccReader } from "../mvcc-reader.ts";
+import { type MvccReader, newestWriteSince } from "../mvcc-reader.ts";
 import { err, ok, type Result } from "../result.ts";
-import { type Timestamp, timestampMax } from "../timestamp.ts";
+import type { Timestamp } from "../timestamp.ts";
 import { transactionRecord } from "../transaction-record.ts";
 import { lastChangeBefore } from "../visible-put.ts";
 import { type AsyncCommit, asyncLock } from "./asynchronous-commit.ts";
@@ -73,8 +73,8 @@ export function prewrite(
     const lock = prewriteLock(mutation, options, { held, lastChange });
     return ok({ modifies: lockModifies(mutation, lock), status: statusOf(lock) });
   }
-  // A retry may arrive after its own commit, and with another protocol: if the region has split
-  // since, a client that committed in one phase retries in two.
+  // A retry or a delayed request may arrive after its own commit, and with another protocol: if the
+  // region has split since, a client that committed in one phase retries in two.
   const record = transactionRecord(reader, key, options.startTs);
   if (record.type !== "committed") return err(refusal);
   return ok({ modifies: [], status: { type: "committed", commitTs: record.commitTs } });
@@ -92,7 +92,7 @@ export function checkPrewrite(
     const request = { key, held, startTs, forUpdateTs, check, expectedForUpdateTs, isRetry };
     return checkPessimisticPrewrite(reader, request);
   }
-  if (held === null) return checkConflict(reader.seekWrite(key, timestampMax), key, startTs);
+  if (held === null) return checkConflict(newestWriteSince(reader, key, startTs), key, startTs);
   return { code: held.startTs === startTs ? "lock-type-mismatch" : "locked", key, lock: held };
 }
 

@@ -1,9 +1,9 @@
 // Rolls a transaction back on one key. It writes a rollback record, so that a late prewrite cannot
 // revive the transaction.
 //
-// A newer rollback of the same key collapses an older one, and a late prewrite then conflicts with
-// the newer one. A protected rollback is never collapsed, because a pessimistic transaction's
-// prewrite does not check for newer records.
+// A newer rollback of the same key collapses an older one, and a late optimistic prewrite then conflicts
+// with the newer one. A protected rollback is never collapsed, because a pessimistic transaction may
+// write beneath the rollbacks of others.
 
 import type { Lock } from "../lock-record.ts";
 import { deleteLock, deleteValue, deleteWrite, type Modify, putLock, putWrite } from "../modify.ts";
@@ -69,7 +69,7 @@ export interface ForbidOptions extends RollbackOptions {
  */
 export function forbidPrewrite(reader: MvccReader, key: Key, options: ForbidOptions): Modify[] {
   const { startTs, protect, overlapped, held } = options;
-  const isNoted = held !== null && overlapped === null && protect;
+  const isNoted = held !== null && overlapped === null;
   return [
     ...rollbackRecord(key, { startTs, isProtected: protect, overlapped }),
     ...(protect ? [] : replacedRollback(reader, key, startTs)),
@@ -79,10 +79,11 @@ export function forbidPrewrite(reader: MvccReader, key: Key, options: ForbidOpti
 
 /**
  * The primary's record decides for all keys, so a duplicate prewrite must not revive it. A
- * pipelined transaction may send any of its keys more than once.
+ * pipelined transaction may send any of its keys more than once. Only its own record stops the late
+ * requests of a pessimistic transaction.
  */
 function isProtectedKey(key: Key, lock: Lock): boolean {
-  return lock.generation > 0n || Buffer.compare(lock.primary, key) === 0;
+  return lock.generation > 0n || lock.forUpdateTs > 0n || Buffer.compare(lock.primary, key) === 0;
 }
 
 function releaseLock(key: Key, lock: Lock): Modify[] {
@@ -91,10 +92,9 @@ function releaseLock(key: Key, lock: Lock): Modify[] {
 }
 
 /**
- * Another transaction's commit may already have the same timestamp, and so the same record key. A
- * protected rollback is then flagged in that record (an overlapped rollback), with a GC fence in
- * case the rewrite resurrects a collected record. An unprotected one may be dropped: if its
- * prewrite still arrives, the lock is resolved by the primary, whose rollback is protected.
+ * Another transaction's commit may already have the same timestamp, and so the same record key. The
+ * rollback is then flagged in that record (an overlapped rollback), with a GC fence in case the rewrite
+ * resurrects a collected record. TiKV drops an unprotected one, but then a late one-phase commit succeeds.
  */
 function rollbackRecord(
   key: Key,
@@ -106,7 +106,6 @@ function rollbackRecord(
 ): Modify[] {
   const { startTs, isProtected, overlapped } = rollback;
   if (overlapped === null) return [putWrite(key, startTs, newRollback(startTs, isProtected))];
-  if (!isProtected) return [];
   const { write, gcFence } = overlapped;
   return [putWrite(key, startTs, { ...write, overlappedRollback: true, gcFence })];
 }

@@ -31,7 +31,6 @@ import {
 } from "../../proto/kvrpcpb.ts";
 import { checksAbsence, type RequestOf } from "../commands.ts";
 import { type KeyRejection, keyError } from "./key-errors.ts";
-import type { NewestWrites } from "./newest-writes.ts";
 import type { KeyLock } from "./read-times.ts";
 import type { Decision } from "./txn-scheduler.ts";
 
@@ -54,7 +53,6 @@ interface Prewritten extends PrewriteDecision {
 export interface KnownTimes {
   /** The store's max_ts, or null if no commit timestamp can be computed. */
   readonly maxTs: Timestamp | null;
-  readonly newest: NewestWrites;
   /** The error to return if the transaction started below the GC safe point, or else null. */
   readonly tooOld: Draft<KeyError> | null;
 }
@@ -64,7 +62,7 @@ export function decidePrewrite(
   request: Request,
   known: KnownTimes,
 ): PrewriteDecision {
-  const decision = decideByRecords(reader, request, known);
+  const decision = decideByRecords(reader, request, known.maxTs);
   if (known.tooOld === null || decision.errors.length > 0) return decision;
   // A retry that finds its own locks or its commit gets its first response again. After an error,
   // the client would report a committed transaction as failed.
@@ -78,11 +76,11 @@ function hasWrites({ mutations }: Request): boolean {
 function decideByRecords(
   reader: MvccReader,
   request: Request,
-  { maxTs, newest }: KnownTimes,
+  maxTs: Timestamp | null,
 ): PrewriteDecision {
   const isComputed = request.tryOnePc || request.useAsyncCommit;
   if (!isComputed || maxTs === null) return prewriteAll(reader, request, null);
-  const quick = request.tryOnePc ? commitUnmet(reader, request, { maxTs, newest }) : null;
+  const quick = request.tryOnePc ? commitUnmet(reader, request, maxTs) : null;
   if (quick !== null) return quick;
   const bound = prewriteAll(reader, request, maxTs);
   const isOver = bound.errors.length > 0 || bound.onePcCommitTs !== 0n;
@@ -100,18 +98,13 @@ function decideByRecords(
 function commitUnmet(
   reader: MvccReader,
   request: Request,
-  { maxTs, newest }: { readonly maxTs: Timestamp; readonly newest: NewestWrites },
+  maxTs: Timestamp,
 ): PrewriteDecision | null {
   const { startVersion: startTs, minCommitTs, maxCommitTs } = request;
   const mutations = plainMutations(request);
   const commitTs = latest(minCommitTs, latest(maxTs, startTs) + 1n);
   if (mutations === null || (maxCommitTs !== 0n && commitTs > maxCommitTs)) return null;
-  // Records older than start_ts cannot conflict, so skip the seek if there are no others.
-  const newer: MvccReader = {
-    lock: (key) => reader.lock(key),
-    seekWrite: (key, at) => (newest.areBefore(key, startTs) ? null : reader.seekWrite(key, at)),
-  };
-  const commit = onePhaseCommit(newer, mutations, { startTs, commitTs });
+  const commit = onePhaseCommit(reader, mutations, { startTs, commitTs });
   return commit.ok ? committing(request, { mutations, commitTs, modifies: commit.value }) : null;
 }
 

@@ -19,6 +19,7 @@ import {
 } from "../../core/index.ts";
 import type { EngineReader, EngineRow } from "../../engine/engine.ts";
 import type { HeldLocks } from "./held-locks.ts";
+import type { NewestWrites } from "./newest-writes.ts";
 import { nameOf } from "./sorted-names.ts";
 
 /** The largest read-ahead. */
@@ -36,6 +37,7 @@ export class RecordReader implements MvccReader {
   readonly #engine: EngineReader;
   readonly #held: HeldLocks;
   readonly #unstored: UnstoredLocks;
+  readonly #writeTimes: NewestWrites | null;
   /** The records that came from disk. Rereading the engine's memory costs no more than caching it. */
   #locks: Map<string, Lock | null> | null = null;
   #writes: Map<string, CommittedWrite | null> | null = null;
@@ -45,10 +47,16 @@ export class RecordReader implements MvccReader {
   /** The number of records that the next `#fetchRun` reads. */
   #runRows = 1;
 
-  constructor(engine: EngineReader, held: HeldLocks, unstored = noLocks) {
+  constructor(
+    engine: EngineReader,
+    held: HeldLocks,
+    unstored = noLocks,
+    writeTimes: NewestWrites | null = null,
+  ) {
     this.#engine = engine;
     this.#held = held;
     this.#unstored = unstored;
+    this.#writeTimes = writeTimes;
   }
 
   lock(key: Key): Lock | null {
@@ -78,6 +86,10 @@ export class RecordReader implements MvccReader {
     }
     if (timestamp === timestampMax) this.#newest = { key, found };
     return found;
+  }
+
+  areWritesBefore(key: Key, timestamp: Timestamp): boolean {
+    return this.#writeTimes?.areBefore(key, timestamp) ?? false;
   }
 
   async #fetchLock(name: string, record: Promise<Buffer | null>): Promise<void> {

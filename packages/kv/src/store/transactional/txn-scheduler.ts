@@ -200,7 +200,12 @@ export class TxnScheduler {
     if (this.#latches.count >= commandsMax)
       throw new IoError("busy", "too many commands are waiting for key latches");
     return this.#latches.hold(keys, () => {
-      const reader = new RecordReader(this.engine, this.locks, this.memoryLocks);
+      const reader = new RecordReader(
+        this.engine,
+        this.locks,
+        this.memoryLocks,
+        this.applier.newest,
+      );
       const othersWrote = this.regions.watch(context);
       const attempt = (): Maybe<Result<Decided, Draft<RegionError>>> => {
         const rejection = this.regions.check(context, "transactional", keys) ?? othersWrote();

@@ -20,7 +20,6 @@ export const prewrite: TxnCommand<"prewrite"> = async (scheduler, request) => {
   const written = await scheduler.write({ context, keys, hasValues }, (reader) =>
     decidePrewrite(reader, request, {
       maxTs: scheduler.newestRead,
-      newest: scheduler.applier.newest,
       tooOld: scheduler.safePoint.check(request.startVersion),
     }),
   );
