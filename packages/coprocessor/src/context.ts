@@ -16,6 +16,10 @@ export class SqlError extends Error {
 /** MySQL's ER_UNKNOWN_ERROR. */
 export const unknownErrorCode = 1105;
 
+export function invalidRequest(problem: string): SqlError {
+  return new SqlError(unknownErrorCode, `cannot run the request: ${problem}`);
+}
+
 /** The bits of a request's `flags` that have an effect. */
 export const statementFlags = {
   ignoreTruncate: 1 << 0,
@@ -24,7 +28,31 @@ export const statementFlags = {
   inUpdateOrDelete: 1 << 4,
   ignoreZeroInDate: 1 << 7,
   dividedByZeroAsWarning: 1 << 8,
+  inLoadData: 1 << 10,
 } as const;
+
+/** The other bits that TiDB defines, each with the reason why the store may ignore it. */
+export const harmlessFlags: Readonly<Record<number, string>> = {
+  [1 << 2]: "PAD_CHAR_TO_FULL_LENGTH: neither TiDB nor TiKV implements this mode",
+  [1 << 5]: "in SELECT: a statement that is not a write is evaluated as a query",
+  [1 << 6]: "overflow as warning: TiDB sets it together with `truncateAsWarning`",
+  [1 << 9]: "in a set operation: each cast in a UNION carries this in its metadata",
+  [1 << 11]: "in internal SQL: it is only for accounting",
+  [1 << 12]: "short circuit: it allows a store to skip operands that cannot change a result",
+};
+
+const knownFlags = BigInt(
+  [...Object.values(statementFlags), ...Object.keys(harmlessFlags).map(Number)].reduce(
+    (all, flag) => all | flag,
+  ),
+);
+
+/** Throws `SqlError` if a bit is unknown, because it could change the result. */
+export function flagsOf(request: { readonly flags: bigint }): number {
+  const unknown = request.flags & ~knownFlags;
+  if (unknown !== 0n) throw invalidRequest(`its flags 0x${unknown.toString(16)} are unknown`);
+  return Number(request.flags);
+}
 
 export interface Statement {
   readonly flags: number;

@@ -67,6 +67,8 @@ export interface TopN {
 export interface Limit {
   readonly limit: bigint;
   readonly partitionBy: readonly ByItem[];
+  /** Rows beyond the limit pass too, while these have the values that they had for the last row within it. */
+  readonly truncateKeyExpr: readonly Expr[];
 }
 
 export interface Executor {
@@ -128,6 +130,8 @@ export interface PageSize {
 export interface Execution {
   /** If true, the caller pushes the ranges, and the pairs in each, from the last to the first. */
   readonly isDescending: boolean;
+  /** If true, the caller appends each row's commit timestamp to its value, as eight big-endian bytes. */
+  readonly readsCommitTs: boolean;
   /** If false, the caller need not call `endRange`. */
   readonly countsRanges: boolean;
   /** True once a limit is reached, so that the result is complete. */

@@ -1,6 +1,6 @@
 // Collects the statistics for ANALYZE TABLE.
 
-import { EvalContext, type Host } from "../context.ts";
+import { EvalContext, flagsOf, type Host } from "../context.ts";
 import { ColumnCollector, type ColumnsResult } from "./column-collector.ts";
 import { IndexCollector, type IndexResult } from "./index-collector.ts";
 import { type AnalyzeRequest, analyzeTypes, type Collector, invalidAnalysis } from "./request.ts";
@@ -27,10 +27,7 @@ export function startAnalysis(
     sqlMode: 0n,
     divPrecisionIncrement: 4,
   };
-  const context = new EvalContext(
-    { ...statement, flags: Number(BigInt.asUintN(32, request.flags)) },
-    host,
-  );
+  const context = new EvalContext({ ...statement, flags: flagsOf(request) }, host);
   const ofColumns = () => required(request.colReq, "columns");
   const hasColumns = tp === analyzeTypes.columns || tp === analyzeTypes.mixed;
   const columns = hasColumns ? new ColumnCollector(ofColumns(), context, random) : null;

@@ -41,6 +41,7 @@ export class IndexCollector implements Collector<IndexResult> {
 
   constructor(request: IndexRequest, isCommonHandle: boolean) {
     if (request.numColumns <= 0) throw invalidAnalysis("the index has no columns");
+    if (request.version > 2) throw invalidAnalysis(`its version ${request.version} is unknown`);
     this.#request = request;
     this.#isCommonHandle = isCommonHandle;
     this.#histogram = new Histogram(request.bucketSize);

@@ -1,6 +1,7 @@
 // Encodes the columns of a row as TiDB does when it looks a value up in its statistics.
 
 import { DatumWriter, datumFlags } from "../codec/datum.ts";
+import { checkColumnIds } from "../codec/pair-decoder.ts";
 import { PairView } from "../codec/pairs.ts";
 import { TableDecoder } from "../codec/table-decoder.ts";
 import { datumEncoderOf, type Encode } from "../codec/values.ts";
@@ -63,6 +64,7 @@ export class RowDatums {
     if (columns.length === 0 || columns.length + columnGroups.length > columnsMax) {
       throw invalidAnalysis(`it must have between 1 and ${columnsMax} columns and indexes`);
     }
+    checkColumnIds(columns, false);
     const decoder = new TableDecoder({ ...request, columns }, context);
     this.#decoder = decoder;
     this.columns = decoder.types.map(

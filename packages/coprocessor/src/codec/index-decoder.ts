@@ -1,5 +1,5 @@
 // Decodes the columns of index entries. The key has the indexed datums and then, unless they are unique,
-// the handle.
+// the handle. A global index can have a partition id before the handle. In its format V2, only the key has it.
 //
 // A value of up to nine bytes is an integer handle or a placeholder. A longer one has the length of its
 // tail, optionally a version, then optionally a common handle, a partition id and a row of restored data,
@@ -13,6 +13,7 @@ import type { FieldType } from "../types/field-type.ts";
 import type { Bytes, Int, Value } from "../types/value.ts";
 import { DatumReader, intOfHalves, latin1Of, undecodable } from "./datum.ts";
 import {
+  checkColumnIds,
   fieldTypeOf,
   intHandleConverterOf,
   isHandleColumn,
@@ -36,6 +37,7 @@ type Scan = Omit<IndexScan, "desc">;
 
 export class IndexDecoder implements PairDecoder {
   readonly types: readonly FieldType[];
+  readonly readsCommitTs = false;
   private readonly scan: Scan;
   private readonly context: EvalContext;
   private readonly indexedCount: number;
@@ -53,6 +55,7 @@ export class IndexDecoder implements PairDecoder {
   private hasRestored = false;
 
   constructor(scan: Scan, context: EvalContext) {
+    checkColumnIds(scan.columns, false);
     this.scan = scan;
     this.context = context;
     this.types = scan.columns.map(fieldTypeOf);
@@ -126,7 +129,7 @@ export class IndexDecoder implements PairDecoder {
     const type = this.types[index] as FieldType;
     if (index >= this.handleEnd) {
       const convert = intHandleConverterOf(type);
-      return () => convert(this.partitionId ?? tableIdOf(this.pair));
+      return () => convert(this.partitionId ?? this.partitionIdInKey() ?? tableIdOf(this.pair));
     }
     const part = index - this.indexedCount;
     if (part >= 0 && this.scan.primaryColumnIds.length === 0) {
@@ -139,6 +142,15 @@ export class IndexDecoder implements PairDecoder {
         part >= 0 && this.hasValueHandle ? this.valueHandle.at(part) : this.keyDatums.at(index),
       );
     return storedTypeOf(type) === "string" ? this.restoring(index, fromKey) : fromKey;
+  }
+
+  /** No datum starts with the flag of a partition id. */
+  private partitionIdInKey(): Int | null {
+    for (let index = this.indexedCount; ; index += 1) {
+      const reader = this.keyDatums.at(index);
+      if (reader.offset === reader.end) return null;
+      if (reader.byte() === segmentFlags.partitionId) return reader.int();
+    }
   }
 
   private intHandle(): Int {

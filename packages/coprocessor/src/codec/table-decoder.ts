@@ -4,10 +4,12 @@ import type { EvalContext } from "../context.ts";
 import type { ColumnInfo, TableScan } from "../request.ts";
 import { type FieldType, hasFlag } from "../types/field-type.ts";
 import type { Value } from "../types/value.ts";
-import { DatumReader, undecodable } from "./datum.ts";
+import { DatumReader, intOfHalves, undecodable } from "./datum.ts";
 import {
+  checkColumnIds,
   fieldTypeOf,
   intHandleConverterOf,
+  isCommitTsColumn,
   isHandleColumn,
   isTableIdColumn,
   type PairDecoder,
@@ -25,8 +27,11 @@ import { cellDecoderOf, datumDecoderOf } from "./values.ts";
 
 type Scan = Omit<TableScan, "desc">;
 
+const commitTsBytes = 8;
+
 export class TableDecoder implements PairDecoder {
   readonly types: readonly FieldType[];
+  readonly readsCommitTs: boolean;
   /** True if a column that `column` was called for comes from the key. */
   private readsKeys = false;
   private readonly scan: Scan;
@@ -39,9 +44,11 @@ export class TableDecoder implements PairDecoder {
   private hasCells = false;
 
   constructor(scan: Scan, context: EvalContext) {
+    checkColumnIds(scan.columns, true);
     this.scan = scan;
     this.context = context;
     this.types = scan.columns.map(fieldTypeOf);
+    this.readsCommitTs = scan.columns.some(isCommitTsColumn);
   }
 
   load(pair: PairView): void {
@@ -50,7 +57,13 @@ export class TableDecoder implements PairDecoder {
       this.pair = pair;
       this.commonHandle.load(pair.key, pair.keyStart + recordPrefixBytes, pair.keyEnd);
     }
-    const { value, start, end } = pair;
+    const { value, start } = pair;
+    let { end } = pair;
+    if (this.readsCommitTs) {
+      end -= commitTsBytes;
+      if (end < start) throw undecodable("a row: it has no commit timestamp");
+      this.pair = pair;
+    }
     this.hasCells = start < end && value[start] === newRowVersion;
     if (this.hasCells) this.cells.load(value, start, end);
     else this.datums.load(value, start, end);
@@ -63,7 +76,8 @@ export class TableDecoder implements PairDecoder {
     this.commonHandle.load(noBytes, 0, 0);
   }
 
-  loadAll(pairs: Pairs): CellRows {
+  loadAll(pairs: Pairs): CellRows | null {
+    if (this.readsCommitTs) return null;
     this.cellRows ??= new CellRows();
     const { bytes, count, keyStarts, valueStarts } = pairs;
     this.cellRows.load(pairs);
@@ -77,7 +91,7 @@ export class TableDecoder implements PairDecoder {
   placeOf(index: number): number | "handle" | null {
     const column = this.scan.columns[index] as ColumnInfo;
     if (isHandleColumn(column)) return "handle";
-    return isTableIdColumn(column) ? null : Number(column.columnId);
+    return isTableIdColumn(column) || this.readsCommitTs ? null : Number(column.columnId);
   }
 
   column(index: number): () => Value {
@@ -89,6 +103,7 @@ export class TableDecoder implements PairDecoder {
       const convert = intHandleConverterOf(type);
       return () => convert(tableIdOf(this.pair));
     }
+    if (isCommitTsColumn(column)) return this.commitTs(type);
     const { cells, datums } = this;
     const id = Number(column.columnId);
     const decodeCell = cellDecoderOf(type, this.context);
@@ -113,6 +128,14 @@ export class TableDecoder implements PairDecoder {
       if (this.pair.keyEnd - this.pair.keyStart !== recordPrefixBytes + 8)
         throw undecodable("a key: it has no integer handle");
       return convert(this.commonHandle.at(0).int());
+    };
+  }
+
+  private commitTs(type: FieldType): () => Value {
+    const convert = intHandleConverterOf(type);
+    return () => {
+      const { value, end } = this.pair;
+      return convert(intOfHalves(value.readInt32BE(end - 8), value.readUInt32BE(end - 4)));
     };
   }
 

@@ -2,12 +2,14 @@
 
 import type { BatchInput } from "../batch/batch.ts";
 import type { BatchColumn } from "../batch/column.ts";
+import { invalidRequest } from "../context.ts";
 import type { Expr } from "../expressions/expr.ts";
 import type { Evaluate, Expression } from "../expressions/expression.ts";
 import { hybridFormatter, isHybrid, storedTypeOf } from "../expressions/typed.ts";
 import { type Comparator, comparatorOf } from "../types/compare.ts";
 import { addDecimals, decimalFromInt, withCountedDigits } from "../types/decimal.ts";
 import {
+  checkType,
   type EvalType,
   evalTypeOf,
   type FieldType,
@@ -16,14 +18,7 @@ import {
 } from "../types/field-type.ts";
 import { addInts } from "../types/int.ts";
 import { type Decimal, type Int, type Row, toInt, type Value } from "../types/value.ts";
-import {
-  detached,
-  type Input,
-  invalidRequest,
-  numberType,
-  sizeOf,
-  storedValueOf,
-} from "./stage.ts";
+import { detached, type Input, numberType, sizeOf, storedValueOf } from "./stage.ts";
 
 /** The values of tipb's `ExprType` for aggregate functions. */
 export const aggregateTypes = {
@@ -391,6 +386,7 @@ export function compileAggregate(expr: Expr, input: Input): AggregateColumn[] {
   const type = expr.fieldType ?? undefined;
   if (!child || !type)
     throw invalidRequest(`aggregate function ${expr.tp} lacks an argument or a type`);
+  checkType(type);
   const arg = input.compile(child);
   // The Java client declares a TIMESTAMP result as DATETIME, but expects it in UTC, as TiKV sends it.
   const kept = arg.type.tp === mysqlTypes.timestamp ? arg.type : type;

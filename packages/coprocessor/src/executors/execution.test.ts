@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
+import { statementFlags } from "../context.ts";
 import { type Expr, exprTypes } from "../expressions/expr.ts";
 import type { DagRequest, Executor } from "../request.ts";
 import {
@@ -21,6 +22,7 @@ import {
   execute,
   executor,
   hex,
+  indexScan,
   pairsOf,
   rowsOf,
   tableScan,
@@ -77,7 +79,12 @@ function ascending(expr: Expr) {
 }
 
 function limited(limit: bigint, ...partitions: Expr[]): Executor {
-  return executor("limit", { limit: { limit, partitionBy: partitions.map(ascending) } });
+  const partitionBy = partitions.map(ascending);
+  return executor("limit", { limit: { limit, partitionBy, truncateKeyExpr: [] } });
+}
+
+function limitedWithTies(limit: bigint, ...truncateKeyExpr: Expr[]): Executor {
+  return executor("limit", { limit: { limit, partitionBy: [], truncateKeyExpr } });
 }
 
 function top(limit: bigint, expr: Expr, desc = false, ...partitions: Expr[]): Executor {
@@ -168,6 +175,20 @@ test("a limit ends the scan at its last row", () => {
   assert.deepEqual(rowsOf(execution.finish().chunks, [int]), [[1], [2]]);
   assert.deepEqual(run([int], [[1]], [limited(0n)]), []);
   assert.deepEqual(run([int], [[1]], [limited(2n ** 64n - 1n)]), [[1]]);
+});
+
+test("a limit with a truncate key also passes the rows that tie with its last one", () => {
+  const prefixes = [null, null, "ab", "AB", "ab ", "b", "ab"];
+  const rows = prefixes.map((prefix, at): Row => [prefix, at < 4 ? 0 : 1]);
+  const [prefix, number] = [columnExpr(0, caseless), columnExpr(1, int)];
+  const countsWith = (...keys: Expr[]): number[] =>
+    [0n, 1n, 2n, 3n, 4n, 5n, 6n, 9n].map((limit) => {
+      const passed = run([caseless, int], rows, [limitedWithTies(limit, ...keys)]);
+      assert.deepEqual(passed, rows.slice(0, passed.length));
+      return passed.length;
+    });
+  assert.deepEqual(countsWith(prefix), [0, 2, 2, 5, 5, 5, 6, 7]);
+  assert.deepEqual(countsWith(prefix, number), [0, 2, 2, 4, 4, 5, 6, 7]);
 });
 
 test("top N gives what a stable sort does", () => {
@@ -458,7 +479,39 @@ test("a request that cannot be run exactly is refused", () => {
     [dagRequest([scan, grouped([{ ...call("sum", int, column), tp: 3007 }])], 1), /function 3007/],
     [dagRequest([scan, grouped([{ ...column, tp: exprTypes.null }])], 1), /lacks an argument/],
     [dagRequest([scan, ...Array(executorsMax).fill(limited(1n))], 1), /more than 64 executors/],
+    [
+      dagRequest([scan], 1, { flags: 2n ** 40n + 2n ** 13n + 1n }),
+      /flags 0x10000002000 are unknown/,
+    ],
+    [dagRequest([scanOf([{ ...int, tp: 100 }])], 1), /MySQL type 100 is unknown/],
+    [dagRequest([scan, where(columnExpr(0, { ...int, flag: 2 ** 31 + 1 }))], 1), /0x80000000 of a/],
+    [dagRequest([tableScan([columnInfo(-4, int)])], 1), /does not implement the column -4$/],
+    [dagRequest([indexScan([columnInfo(-5, int)])], 1), /-5 \(_tidb_commit_ts\) outside a table/],
   ];
   for (const [request, message] of cases)
     assert.throws(() => execute(request, []), { name: "SqlError", message });
+});
+
+test("a request may have every flag that TiDB defines", () => {
+  const request = dagRequest([scanOf([int])], 1, { flags: 2n ** 13n - 1n });
+  assert.deepEqual(rowsOf(execute(request, pairsOf([int], [[7]])).chunks, [int]), [[7]]);
+});
+
+test("a negative double that is cast to UNSIGNED wraps around, except in INSERT and LOAD DATA", () => {
+  const cast = callExpr("CastRealAsInt", unsigned, columnExpr(0, real));
+  const stages = [scanOf([real]), executor("projection", { projection: { exprs: [cast] } })];
+  const valueWith = (flags: number) => {
+    const request = dagRequest(stages, 1, {
+      flags: BigInt(flags | statementFlags.truncateAsWarning),
+    });
+    return rowsOf(execute(request, pairsOf([real], [[-2]])).chunks, [unsigned])[0]?.[0];
+  };
+  const { inInsert, inLoadData, inUpdateOrDelete } = statementFlags;
+  const wrapped = 2n ** 64n - 2n;
+  assert.deepEqual([0, inUpdateOrDelete, inInsert, inLoadData].map(valueWith), [
+    wrapped,
+    wrapped,
+    0,
+    0,
+  ]);
 });

@@ -51,6 +51,7 @@ class Link implements Sink {
 
 class DagExecution implements Execution, RowPath {
   readonly isDescending: boolean;
+  readonly readsCommitTs: boolean;
   readonly countsRanges: boolean;
   isComplete = false;
   batchedRows = 0;
@@ -68,6 +69,7 @@ class DagExecution implements Execution, RowPath {
     plan.begin(host);
     this.plan = plan;
     this.isDescending = plan.isDescending;
+    this.readsCommitTs = plan.decoder.readsCommitTs;
     this.countsRanges = plan.request.collectRangeCounts;
     // The next page would not know the cutoff of a top N, and so would return far more rows.
     const size = page && plan.keepsRows ? { ...page, rows: Number.POSITIVE_INFINITY } : page;

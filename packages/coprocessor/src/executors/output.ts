@@ -4,11 +4,11 @@ import type { BatchInput, PushRun } from "../batch/batch.ts";
 import { checkResponseSize, type Limits } from "../budget.ts";
 import { type ChunkEncoder, ColumnarEncoder, DefaultEncoder } from "../codec/chunk.ts";
 import { DatumWriter } from "../codec/datum.ts";
-import type { EvalContext } from "../context.ts";
+import { type EvalContext, invalidRequest } from "../context.ts";
 import { type DagRequest, encodeTypes, type PageSize } from "../request.ts";
 import type { FieldType } from "../types/field-type.ts";
 import type { Row } from "../types/value.ts";
-import { invalidRequest, type Sink } from "./stage.ts";
+import type { Sink } from "./stage.ts";
 
 /** A chunk ends at either of these. TiDB's own chunks have 1,024 rows. */
 const chunkRows = 1024;

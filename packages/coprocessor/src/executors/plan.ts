@@ -6,13 +6,20 @@ import { BatchFilter } from "../batch/filter.ts";
 import { IndexDecoder } from "../codec/index-decoder.ts";
 import type { PairDecoder } from "../codec/pair-decoder.ts";
 import { TableDecoder } from "../codec/table-decoder.ts";
-import { type Checkpoint, EvalContext, type Host, type Statement } from "../context.ts";
+import {
+  type Checkpoint,
+  EvalContext,
+  flagsOf,
+  type Host,
+  invalidRequest,
+  type Statement,
+} from "../context.ts";
 import { type DagRequest, type Executor, executorTypes } from "../request.ts";
 import type { Value } from "../types/value.ts";
 import { aggregation } from "./aggregation.ts";
 import { OutputFormat } from "./output.ts";
 import { limit, projection, selection } from "./row-stages.ts";
-import { Input, invalidRequest, type Stage } from "./stage.ts";
+import { Input, type Stage } from "./stage.ts";
 import { topN } from "./top-n.ts";
 
 /** A row passes through the executors by nested calls. TiDB sends a handful. */
@@ -22,7 +29,7 @@ const columnsMax = 16_384;
 
 function statementOf(request: DagRequest): Statement {
   return {
-    flags: Number(BigInt.asUintN(31, request.flags)),
+    flags: flagsOf(request),
     sqlMode: request.sqlMode,
     timeZoneName: request.timeZoneName,
     timeZoneOffsetSeconds: Number(BigInt.asIntN(32, request.timeZoneOffset)),

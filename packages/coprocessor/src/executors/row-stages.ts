@@ -1,16 +1,18 @@
 // The executors that look at one row at a time: selection, projection and limit.
 
+import { invalidRequest } from "../context.ts";
 import type { Expr } from "../expressions/expr.ts";
 import type { Evaluate, Expression } from "../expressions/expression.ts";
 import { isHybrid, mapValue, storedTypeOf } from "../expressions/typed.ts";
 import type { Limit } from "../request.ts";
+import { comparatorOf } from "../types/compare.ts";
 import { signOfDecimal } from "../types/decimal.ts";
 import { evalTypeOf } from "../types/field-type.ts";
 import { compareJson, jsonInt } from "../types/json.ts";
 import { isZeroTime } from "../types/time.ts";
 import type { Int, Row, Value } from "../types/value.ts";
 import { Grouping, type GroupKey } from "./group-key.ts";
-import { type Input, type Sink, type Stage, storedValueOf } from "./stage.ts";
+import { detached, type Input, type Sink, type Stage, storedValueOf } from "./stage.ts";
 
 function holdsNothing(): void {}
 
@@ -88,6 +90,7 @@ export function projection(exprs: readonly Expr[], input: Input): Stage {
 
 /** With `partitionBy`, the limit applies to each run of rows with the same key. */
 export function limit(executor: Limit, input: Input): Stage {
+  if (executor.truncateKeyExpr.length > 0) return limitWithTies(executor, input);
   const rowsMax = Number(executor.limit);
   const partitions = new Grouping(executor.partitionBy.map(({ expr }) => input.compile(expr)));
   const isPartitioned = executor.partitionBy.length > 0;
@@ -112,6 +115,42 @@ export function limit(executor: Limit, input: Input): Stage {
           rows += taken - from;
           return taken;
         };
+      },
+      finish: holdsNothing,
+    };
+  }
+
+  return { types: null, open };
+}
+
+/**
+ * An index on a prefix orders rows only by that prefix, and TiDB sorts them by their whole values. So any
+ * row that ties with the last one within the limit may belong to the result.
+ */
+function limitWithTies(executor: Limit, input: Input): Stage {
+  if (executor.partitionBy.length > 0)
+    throw invalidRequest("its limit has both partition_by and truncate_key_expr");
+  const rowsMax = Number(executor.limit);
+  // A group key would not do, because it may keep equal values apart.
+  const keys = executor.truncateKeyExpr.map((expr) => {
+    const key = input.compile(expr);
+    return {
+      evaluate: storedValueOf(key),
+      compare: comparatorOf(key.type, storedTypeOf(key.type)),
+    };
+  });
+
+  function open(next: Sink): Sink {
+    let rows = 0;
+    let last: Row = [];
+    const ties = (row: Row): boolean =>
+      keys.every(({ evaluate, compare }, at) => compare(evaluate(row), last[at] ?? null) === 0);
+    return {
+      push(row) {
+        rows += 1;
+        if (rows > rowsMax) return rowsMax > 0 && ties(row) && next.push(row);
+        if (rows === rowsMax) last = keys.map(({ evaluate }) => detached(evaluate(row)));
+        return next.push(row);
       },
       finish: holdsNothing,
     };

@@ -1,7 +1,7 @@
 // What the executors after a scan have in common. Each is a stage that rows are pushed through.
 
 import type { BatchInput, PushRun } from "../batch/batch.ts";
-import { type EvalContext, SqlError, unknownErrorCode } from "../context.ts";
+import { type EvalContext, invalidRequest } from "../context.ts";
 import { columnOffsetOf, compileExpression, type Expr, exprTypes } from "../expressions/compile.ts";
 import type { Evaluate, Expression } from "../expressions/expression.ts";
 import { isHybrid, storedTypeOf } from "../expressions/typed.ts";
@@ -98,10 +98,6 @@ export class Input {
 /** Evaluates an expression to the form in which a row holds its type. */
 export function storedValueOf(expression: Expression): Evaluate<Value> {
   return expression.as(storedTypeOf(expression.type));
-}
-
-export function invalidRequest(problem: string): SqlError {
-  return new SqlError(unknownErrorCode, `cannot run the request: ${problem}`);
 }
 
 /**

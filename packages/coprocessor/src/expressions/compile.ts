@@ -1,7 +1,7 @@
 // Compiles an expression of a request to a closure, and checks its shape and types on the way.
 
 import { type EvalContext, SqlError, unknownErrorCode } from "../context.ts";
-import { type FieldType, mysqlTypes } from "../types/field-type.ts";
+import { checkType, type FieldType, mysqlTypes } from "../types/field-type.ts";
 import type { Call } from "./call.ts";
 import { buildInOrder, isEvaluatedRowByRow, isRetriedRowByRow } from "./evaluation-order.ts";
 import { type Expr, exprTypes } from "./expr.ts";
@@ -29,6 +29,7 @@ export function compileExpression(
   function compile(node: Expr, depth: number, place: Place): Expression {
     if (depth > expressionDepthMax)
       throw malformed(`it is nested more than ${expressionDepthMax} levels deep`);
+    if (node.fieldType) checkType(node.fieldType);
     if (node.tp === exprTypes.columnRef) return compileColumn(node, columns);
     if (node.tp !== exprTypes.scalarFunction) return compileLiteral(node, context);
     const caller = signatureNames.get(node.sig);

@@ -24,6 +24,7 @@ import {
   wrapInt,
 } from "../types/int.ts";
 import { describeReal, roundToEven } from "../types/real.ts";
+import { wrapsNegativeToUnsigned } from "../types/statement.ts";
 import { characterCount, skipCharacters } from "../types/utf8.ts";
 import { type Bytes, type Decimal, type Int, toInt } from "../types/value.ts";
 import { resultBytesMax, tooLarge } from "./string/result-size.ts";
@@ -49,7 +50,7 @@ export function realToInt(value: number, isUnsigned: boolean, context: EvalConte
   // The largest signed integer is no double, and the next double stands for it.
   if (fitsInt(exact, isUnsigned) || rounded === 2 ** 63) return clampInt(exact, isUnsigned);
   context.truncated(1690, `constant ${describeReal(rounded)} overflows bigint`);
-  const wraps = isUnsigned && rounded < 0 && !context.has("inInsert");
+  const wraps = isUnsigned && rounded < 0 && wrapsNegativeToUnsigned(context);
   return wraps ? wrapInt(clampInt(exact, false), true) : clampInt(exact, isUnsigned);
 }
 

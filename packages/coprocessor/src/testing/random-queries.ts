@@ -276,7 +276,7 @@ export class RandomTable {
   /** Returns the stages after the filter, and the number of their columns. */
   #rest(): { rest: Executor[]; width: number } {
     const limit = BigInt(this.#random.int(100));
-    const limited = executor("limit", { limit: { limit, partitionBy: [] } });
+    const limited = executor("limit", { limit: { limit, partitionBy: [], truncateKeyExpr: [] } });
     const width = this.#types.length;
     switch (this.#random.int(8)) {
       case 0:

@@ -160,4 +160,34 @@ export const storedPairs: readonly StoredPair[] = [
     ["b9 5f69 8000000000000001 038000000000000009", "08 7e80000000000000bb 0000000000000003"],
     [9, 3, 0xbb],
   ),
+  stored(
+    "a global index entry of format V1",
+    indexScan([n.x, n.id, tableId]),
+    [
+      "b9 5f69 8000000000000001 038000000000000009 7e80000000000000bb 038000000000000003",
+      "00 7e80000000000000bb",
+    ],
+    [9, 3, 0xbb],
+  ),
+  stored(
+    "a global index entry of format V2",
+    indexScan([n.x, n.id, tableId]),
+    ["b9 5f69 8000000000000001 038000000000000009 7e80000000000000bb 038000000000000003", "30"],
+    [9, 3, 0xbb],
+  ),
+  stored(
+    "a global index entry of format V2 with a restored string",
+    indexScan([n.s, n.id, tableId]),
+    [
+      "b9 5f69 8000000000000003 010041004200430000fd 7e80000000000000bb 038000000000000003",
+      "00 800001000000 02 0300 416243",
+    ],
+    ["AbC", 3, 0xbb],
+  ),
+  stored(
+    "a local index entry whose string ends like the partition id of a global one",
+    indexScan([n.s, n.id, tableId]),
+    ["b9 5f69 8000000000000003 01 7e61000000000000f9 038000000000000003", "30"],
+    ["~a", 3, 0xb9],
+  ),
 ];

@@ -10,3 +10,8 @@ export function isWrite(context: EvalContext): boolean {
 export function isKnownToRefuseZeroDates(context: EvalContext): boolean {
   return isWrite(context) && !context.has("ignoreZeroInDate");
 }
+
+/** TiDB refuses this in an UPDATE too, but sends that with the flags of a DELETE, in which it wraps. */
+export function wrapsNegativeToUnsigned(context: EvalContext): boolean {
+  return !context.has("inInsert") && !context.has("inLoadData");
+}

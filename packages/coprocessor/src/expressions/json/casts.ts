@@ -36,6 +36,7 @@ import { formatJson, isQuoted, isValidJson, parseJson, unquote } from "../../typ
 import { durationOfJson, jsonDuration, jsonTime, timeOfJson } from "../../types/json-time.ts";
 import { trimSpace } from "../../types/number-text.ts";
 import { parseReal, realPrefix } from "../../types/real.ts";
+import { wrapsNegativeToUnsigned } from "../../types/statement.ts";
 import { dateOf, fspOf, withType } from "../../types/time.ts";
 import { orNull, reject, timeRulesOf } from "../../types/time-check.ts";
 import { parseTime } from "../../types/time-parse.ts";
@@ -84,7 +85,7 @@ function jsonAsInt(json: Json, call: Call): Int {
   if (json.typeCode === jsonTypes.string) return textAsInt(contentOf(json), call);
   const value = numberOrZero(json, call, "INTEGER");
   if (json.typeCode === jsonTypes.double) return realToInt(Number(value), unsigned, context);
-  if (fitsInt(value, unsigned) || (unsigned && !context.has("inInsert")))
+  if (fitsInt(value, unsigned) || (unsigned && wrapsNegativeToUnsigned(context)))
     return wrapInt(value, unsigned);
   context.truncated(1690, `constant ${value} overflows bigint`);
   return clampInt(value, unsigned);

@@ -71,6 +71,7 @@ export const TopN = message<TopN>("tipb.TopN", topN);
 const limit = {
   limit: uint64(1),
   partitionBy: many(3, ByItem),
+  truncateKeyExpr: many(4, Expr),
 };
 export interface Limit extends Values<typeof limit> {}
 export const Limit = message<Limit>("tipb.Limit", limit);

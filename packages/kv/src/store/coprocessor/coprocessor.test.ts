@@ -111,6 +111,44 @@ for (const [where, options] of setups) {
     }
   });
 
+  test(`a scan ${where} reads the commit timestamp of each row, and waits for a committed lock`, async (t) => {
+    const { prewrite, query, write } = await openTableStore(t, options);
+    await write(10n, rows(300));
+    await write(20n, [
+      [7, "long".repeat(100)],
+      [299, "short"],
+    ]);
+    await write(200n, [[8, "later"]]);
+    const unsigned = { tp: 8, flag: 32 };
+    const number = (value: bigint) => {
+      const val = Buffer.alloc(8);
+      val.writeBigUInt64BE(value);
+      return val;
+    };
+    const commitTs = { tp: 201, val: number(2n ** 63n + 2n), fieldType: unsigned };
+    const committedAt = (ts: bigint, desc: boolean) => {
+      const children = [commitTs, { tp: 2, val: number(ts), fieldType: unsigned }];
+      const equals = { tp: 10_000, sig: 140, children, fieldType: { tp: 8 } };
+      return tipb.DAGRequest.encode({
+        executors: [
+          { tblScan: { columns: [...columns, { columnId: -5n, ...unsigned }], desc } },
+          { tp: 2, selection: { conditions: [equals] } },
+        ],
+        outputOffsets: [1],
+      });
+    };
+    const textsAt = async (ts: bigint, desc = false) =>
+      textsOf(await query({ data: committedAt(ts, desc) }));
+    assert.deepEqual(await textsAt(21n), ["long".repeat(100), "short"]);
+    assert.deepEqual(await textsAt(21n, true), ["short", "long".repeat(100)]);
+    assert.equal((await textsAt(11n)).length, 298);
+
+    await prewrite(30n, [[290, "locked"]]);
+    const context = { committedLocks: [30n] };
+    const { locked } = await query({ context, data: committedAt(21n, false) });
+    assert.equal(locked?.lockVersion, 30n);
+  });
+
   test(`many large queries ${where} run side by side, within the limit of a response`, async (t) => {
     const responseLimits = { rowsMax: 1, bytesMax: 2500 };
     const { query, write } = await openTableStore(t, { ...options, responseLimits });

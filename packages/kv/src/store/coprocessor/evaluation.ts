@@ -95,6 +95,10 @@ export class Evaluation {
     return this.#operation?.isDescending ?? false;
   }
 
+  get readsCommitTs(): boolean {
+    return this.#operation?.readsCommitTs ?? false;
+  }
+
   /**
    * Returns the outcome, or null if more pairs are needed. `isLast` says that there are no more. The caller
    * may overwrite the batch afterwards.

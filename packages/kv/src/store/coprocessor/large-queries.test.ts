@@ -242,7 +242,11 @@ test("threads read and evaluate a large table", async (t) => {
         slices.spend(1000);
         return isLast ? ({ type: "failure", message: name } as const) : null;
       };
-      return runInSlices({ isDescending: false, outcome: null, push }, source, options);
+      return runInSlices(
+        { isDescending: false, readsCommitTs: false, outcome: null, push },
+        source,
+        options,
+      );
     };
     // The pages come without a promise and have a fixed size, so only the slices decide the order.
     t.mock.method(view, "readVisible", ({ ranges }: VisibleRead) => {

@@ -22,7 +22,7 @@ import type { PlanCache } from "./plan-cache.ts";
 export interface Operation
   extends Pick<
     Execution,
-    "isDescending" | "countsRanges" | "isComplete" | "pushPairs" | "endRange"
+    "isDescending" | "readsCommitTs" | "countsRanges" | "isComplete" | "pushPairs" | "endRange"
   > {
   finish(elapsedMs: number): Uint8Array;
 }
@@ -85,6 +85,7 @@ class Dag implements Operation {
   readonly #plan: Plan;
   readonly #execution: Execution;
   readonly isDescending: boolean;
+  readonly readsCommitTs: boolean;
   readonly countsRanges: boolean;
 
   constructor(data: Uint8Array, host: Host, page: PageSize | null, plans: PlanCache | null) {
@@ -97,6 +98,7 @@ class Dag implements Operation {
         : (plans?.take(this.#key) ?? compile(new Uint8Array(data), host));
     this.#execution = startExecution(this.#plan, host, page);
     this.isDescending = this.#execution.isDescending;
+    this.readsCommitTs = this.#execution.readsCommitTs;
     this.countsRanges = this.#execution.countsRanges;
   }
 
@@ -149,6 +151,7 @@ function wholeScan(
 ): Operation {
   return {
     isDescending: false,
+    readsCommitTs: false,
     countsRanges: false,
     isComplete: false,
     pushPairs(pairs) {

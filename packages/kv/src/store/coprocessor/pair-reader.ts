@@ -25,6 +25,7 @@ export interface PairSource {
 
 export interface PairOptions {
   readonly isDescending: boolean;
+  readonly readsCommitTs: boolean;
   /** The engine scans long ranges on its own threads. */
   readonly isBackground: boolean;
 }
@@ -39,14 +40,15 @@ export class PairReader {
   #entriesWanted = entriesFirst;
 
   constructor({ view, clock, readTs, ranges, locks }: PairSource, options: PairOptions) {
-    const { isDescending: reverse } = options;
+    const { isDescending: reverse, readsCommitTs } = options;
     this.#reader = new SnapshotReader(view, clock, {
       readTs,
       ranges: reverse ? ranges.toReversed() : ranges,
       reverse,
       keysOnly: false,
-      withCommitTs: false,
-      locks,
+      withCommitTs: readsCommitTs,
+      // A lock does not have the commit timestamp, so the client must resolve even a committed one.
+      locks: readsCommitTs ? { ...locks, committedLocks: [] } : locks,
     });
     this.#isBackground = options.isBackground;
   }

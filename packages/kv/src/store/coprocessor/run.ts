@@ -60,16 +60,16 @@ export interface RunOptions {
 }
 
 export async function runInSlices(
-  evaluation: Pick<Evaluation, "isDescending" | "outcome" | "push">,
+  evaluation: Pick<Evaluation, "isDescending" | "readsCommitTs" | "outcome" | "push">,
   source: PairSource,
   { slices, isBackground, interruption, endsPiece }: RunOptions,
 ): Promise<Run> {
-  const { isDescending } = evaluation;
+  const { isDescending, readsCommitTs } = evaluation;
   if (evaluation.outcome !== null) return { ending: evaluation.outcome, isDescending };
   const { clock } = source;
   const pages = [takePage(), takePage()];
   const view = readingInto(pages, source.view);
-  const reader = new PairReader({ ...source, view }, { isDescending, isBackground });
+  const reader = new PairReader({ ...source, view }, { isDescending, readsCommitTs, isBackground });
   let ahead: Maybe<Batch> | null = null;
   try {
     for (let entries = 0; ; ) {

@@ -50,9 +50,13 @@ export class SmallQueries {
     while (slices.isUsedUp) yield slices.pause();
     const evaluation = new Evaluation(this.#env, query.job, this.#plans);
     slices.spend(evaluation.processMs);
-    const { isDescending } = evaluation;
+    const { isDescending, readsCommitTs } = evaluation;
     if (evaluation.outcome !== null) return { ending: evaluation.outcome, isDescending };
-    const reader = new PairReader(query.source, { isDescending, isBackground: false });
+    const reader = new PairReader(query.source, {
+      isDescending,
+      readsCommitTs,
+      isBackground: false,
+    });
     for (let entries = 0, bytes = 0; ; ) {
       const interrupted = interruptionOf(clock, query);
       if (interrupted !== null) return interrupted;

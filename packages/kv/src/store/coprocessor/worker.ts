@@ -58,13 +58,13 @@ async function runTask(id: number, task: Task): Promise<Run> {
   const watch = watchReads(clock, engine, (isStalled) => respond({ id, isStalled }, []));
   try {
     const evaluation = onBehalfOf(id, () => new Evaluation(env, job));
-    const { isDescending, outcome } = evaluation;
+    const { isDescending, readsCommitTs, outcome } = evaluation;
     const push: Evaluation["push"] = (batch, isLast) =>
       onBehalfOf(id, () => evaluation.push(batch, isLast));
     const rows = withoutRawRows(engine, clock, { mayBeMixed, isMixed: mayBeMixed });
     const source = { view: new EngineView(rows, clock, snapshot), clock, readTs, ranges, locks };
     let divides: boolean | undefined;
-    return await runInSlices({ isDescending, outcome, push }, source, {
+    return await runInSlices({ isDescending, readsCommitTs, outcome, push }, source, {
       slices,
       isBackground,
       interruption: () => (wanted.has(id) ? null : busy("cancelled")),
