@@ -14,6 +14,7 @@ export class Encoded {
 export function orEncoded<Value>(plain: Message<Value>): Message<Value> {
   return {
     name: plain.name,
+    definition: plain.definition,
     decode: (bytes) => plain.decode(bytes),
     read: (reader, end) => plain.read(reader, end),
     encode: (value) =>

@@ -2,11 +2,13 @@
 // inlined. Table-driven code takes three times as long, because V8 cannot specialize it by shape.
 
 import { assert } from "@sampan/env";
-import type { Field, Fields } from "./field.ts";
+import type { Declarations, Field, Fields } from "./codec.ts";
 import type { WireReader } from "./reader.ts";
 import type { WireWriter } from "./writer.ts";
 
 export type Read = (reader: WireReader, end: number) => unknown;
+/** Reads past a field that is not decoded. */
+export type Pass = (reader: WireReader, tag: number, end: number) => void;
 export type Write = (writer: WireWriter, value: unknown) => void;
 
 const varintType = 0;
@@ -48,7 +50,7 @@ const writers: Readonly<Record<Field["kind"], (name: string) => string>> = {
 /**
  * Validates field names, which become code. They come from this folder's tables, never from input.
  */
-export function checkFields(fields: Fields): void {
+export function checkFields(fields: Declarations): void {
   const names = Object.keys(fields);
   for (const name of names) assert(fieldName.test(name), `field ${name} is not a plain name`);
   const numbers = new Set(Object.values(fields).map(({ number }) => number));
@@ -59,21 +61,22 @@ export function checkFields(fields: Fields): void {
 }
 
 /** Compiles a decoder that sets every field. Fields missing on the wire get `Field.absent`. */
-export function compileRead(fields: Fields): Read {
+export function compileRead(fields: Fields, pass: Pass | null): Read {
   const blank = Object.keys(fields).map((name) => `${name}: ${name}_`);
   const cases = Object.entries(fields).flatMap(([name, field]) => casesOf(name, field));
   return compile(
     fields,
     `(reader, end) => {
       const value = { ${blank.join(", ")} };
-      ${loopOf(cases)}
+      ${loopOf(cases, pass)}
       return value;
     }`,
+    pass,
   ) as Read;
 }
 
 /** Compiles a oneof decoder that returns `{ type, value }` of the last member read, or null. */
-export function compileChoiceRead(fields: Fields): Read {
+export function compileChoiceRead(fields: Fields, pass: Pass | null): Read {
   const cases = Object.entries(fields).map(([name, field]) => {
     const value = `${countOf(field)}value = { type: "${name}", value: ${readers[field.kind](name)} };`;
     return `case ${tagOf(field)}: ${value} break;`;
@@ -82,9 +85,10 @@ export function compileChoiceRead(fields: Fields): Read {
     fields,
     `(reader, end) => {
       let value = null;
-      ${loopOf(cases)}
+      ${loopOf(cases, pass)}
       return value;
     }`,
+    pass,
   ) as Read;
 }
 
@@ -113,12 +117,12 @@ export function compileChoiceWrite(fields: Fields): Write {
   ) as Write;
 }
 
-function loopOf(cases: readonly string[]): string {
+function loopOf(cases: readonly string[], pass: Pass | null): string {
   return `while (reader.offset < end) {
       const tag = reader.varint32();
       switch (tag) {
         ${cases.join("\n")}
-        default: reader.skip(tag, end);
+        default: ${pass === null ? "reader.skip(tag, end)" : "pass(reader, tag, end)"};
       }
     }
     reader.close(end);`;
@@ -174,9 +178,9 @@ function backwards(fields: Fields): [string, Field][] {
 }
 
 /** In `code`, `name_` is a field's absent value and `name_m` is its message codec. */
-function compile(fields: Fields, code: string): unknown {
+function compile(fields: Fields, code: string, pass: Pass | null = null): unknown {
   const entries = Object.entries(fields);
   const parameters = entries.flatMap(([name]) => [`${name}_`, `${name}_m`]);
   const values = entries.flatMap(([, { absent, message }]) => [absent, message]);
-  return new Function(...parameters, `"use strict"; return ${code};`)(...values);
+  return new Function("pass", ...parameters, `"use strict"; return ${code};`)(pass, ...values);
 }

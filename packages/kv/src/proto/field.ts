@@ -3,34 +3,13 @@
 // Values follow proto3: an absent scalar reads as zero, an absent message as null. All 64-bit
 // numbers are bigint, since timestamps exceed 2^53. Enums are open, so they read as numbers.
 
-import type { Message } from "./codec.ts";
-
-export type Scalar =
-  | "uint64"
-  | "int64"
-  | "uint32"
-  | "int32"
-  | "double"
-  | "bool"
-  | "bytes"
-  | "string";
-
-export interface Field<Value = unknown> {
-  readonly number: number;
-  readonly kind: Scalar | "message";
-  readonly repeated: boolean;
-  /** If true, zero is written too. Used for oneof members, where zero and absent differ. */
-  readonly explicit: boolean;
-  readonly message: Message<unknown> | null;
-  /** The decoded value of an absent field. */
-  readonly absent: Value;
-}
-
-export type Fields = Readonly<Record<string, Field>>;
+import type { Declarations, Field, Message, Omitted, Scalar } from "./codec.ts";
 
 /** The type of a message with these fields. */
-export type Values<Table extends Fields> = {
-  readonly [Name in keyof Table]: Table[Name] extends Field<infer Value> ? Value : never;
+export type Values<Table extends Declarations> = {
+  readonly [Name in keyof Table as Table[Name] extends Omitted
+    ? never
+    : Name]: Table[Name] extends Field<infer Value> ? Value : never;
 };
 
 const noBytes: Uint8Array = Buffer.alloc(0);
@@ -69,6 +48,22 @@ export function repeated<Value>(field: Field<Value>): Field<readonly Value[]> {
 /** A scalar member of a oneof. It is null if another member, or none, was sent. */
 export function member<Value>(field: Field<Value>): Field<Value | null> {
   return { ...field, explicit: true, absent: null };
+}
+
+/** Decoding fails with the field's name if it has any value but zero, false or empty. */
+export function refused(number: number): Omitted {
+  return { number, kind: "omitted", harmless: null };
+}
+
+/**
+ * A field that a server ignores, with the reason why the result is still right. Given only a number, it is
+ * skipped. Give a whole field if a client or a response needs it.
+ */
+export function harmless(number: number, reason: string): Omitted;
+export function harmless<Value>(field: Field<Value>, reason: string): Field<Value>;
+export function harmless(field: number | Field, reason: string): Field | Omitted {
+  if (typeof field === "number") return { number: field, kind: "omitted", harmless: reason };
+  return { ...field, harmless: reason };
 }
 
 function scalar<Value>(number: number, kind: Scalar, absent: Value): Field<Value> {

@@ -3,7 +3,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createSimulatedWorld } from "@sampan/env/simulated";
+import { bool, harmless, many, refused, uint32 } from "./field.ts";
 import { elementsMax, etcdserverpb, health, kvrpcpb, type Message, pdpb, tikvpb } from "./index.ts";
+import { message, strictMessage } from "./message.ts";
 
 const hex = (digits: string) => Buffer.from(digits.replaceAll(" ", ""), "hex");
 
@@ -31,6 +33,45 @@ test("unknown fields are skipped, whatever their wire type", () => {
 test("a known field of another wire type is skipped", () => {
   const range = read(kvrpcpb.KeyRange, hex("08 05 12 01 62"));
   assert.deepEqual(range, { startKey: Buffer.alloc(0), endKey: Buffer.from("b") });
+});
+
+const declared = {
+  count: uint32(1),
+  newMode: refused(2),
+  hint: harmless(3, "It is a hint."),
+  label: harmless(bool(4), "It is a label."),
+};
+const Open = message("test.Open", declared);
+const Strict = strictMessage("test.Strict", declared);
+
+function refusalOf(type: Message<unknown>, digits: string): string | null {
+  const decoded = type.decode(hex(digits));
+  if (decoded.ok) return null;
+  assert.equal(decoded.error.code, "unsupported-field");
+  return decoded.error.text;
+}
+
+test("a refused field is named in the error, unless it has its default value", () => {
+  const Outer = message("test.Outer", { items: many(1, Open) });
+  const text = "Sampan does not support the field new_mode of test.Open";
+  for (const set of ["10 01", "10 8001", "12 01 00", "11 0000000000000080", "15 00010000"])
+    assert.equal(refusalOf(Open, set), text);
+  assert.equal(refusalOf(Outer, "0a 00 0a 02 1001"), text);
+  for (const unset of ["10 00", "12 00", "11 0000000000000000", "15 00000000"])
+    assert.deepEqual([refusalOf(Open, unset), refusalOf(Strict, unset)], [null, null]);
+});
+
+test("a harmless field is skipped, or decoded if it has a type", () => {
+  for (const type of [Open, Strict])
+    assert.deepEqual(read(type, hex("08 05 1a 01 61 20 01")), { count: 5, label: true });
+});
+
+test("a strict message refuses an unknown field, and a known one of another wire type", () => {
+  assert.equal(refusalOf(Open, "48 01"), null);
+  const text = (number: number) =>
+    `Sampan does not support the unknown field ${number} of test.Strict`;
+  assert.equal(refusalOf(Strict, "48 00"), text(9));
+  assert.equal(refusalOf(Strict, "0a 01 61"), text(1));
 });
 
 test("a list of numbers is read packed, one by one, and mixed", () => {

@@ -3,14 +3,14 @@
 // hundred or more requests.
 
 import { err, ok } from "@sampan/env";
-import type { Message } from "./codec.ts";
-import type { Field, Fields } from "./field.ts";
+import type { Declarations, Definition, Field, Fields, Message } from "./codec.ts";
 import {
   checkFields,
   compileChoiceRead,
   compileChoiceWrite,
   compileRead,
   compileWrite,
+  type Pass,
   type Read,
   type Write,
 } from "./field-code.ts";
@@ -26,9 +26,19 @@ export const elementsMax = 2 ** 20;
 /** The limit on how deeply a message may contain itself. It is the same as TiKV's. */
 export const depthMax = 1000;
 
-/** Defines a message. If an embedded message is sent twice, the last one wins. */
-export function message<Value extends object>(name: string, fields: Fields): Message<Value> {
-  return framed(name, fields, { read: compileRead, write: compileWrite });
+const plain: Compilers = { read: compileRead, write: compileWrite };
+
+/** Defines a message that skips unknown fields. If an embedded message is sent twice, the last one wins. */
+export function message<Value extends object>(name: string, fields: Declarations): Message<Value> {
+  return framed(name, { fields, isStrict: false }, plain);
+}
+
+/** Defines a message that refuses unknown fields, because one of them could change the result. */
+export function strictMessage<Value extends object>(
+  name: string,
+  fields: Declarations,
+): Message<Value> {
+  return framed(name, { fields, isStrict: true }, plain);
 }
 
 /** Refers to a message from within its own fields. Decoding fails below `depthMax` levels. */
@@ -62,33 +72,37 @@ export function choice<Table extends Fields>(
   name: string,
   fields: Table,
 ): Message<Choice<Table> | null> {
-  return framed(name, fields, { read: compileChoiceRead, write: compileChoiceWrite });
+  const compilers = { read: compileChoiceRead, write: compileChoiceWrite };
+  return framed(name, { fields, isStrict: false }, compilers);
 }
 
 interface Compilers {
-  readonly read: (fields: Fields) => Read;
+  readonly read: (fields: Fields, pass: Pass | null) => Read;
   readonly write: (fields: Fields) => Write;
 }
 
 /** Compiles the codecs lazily, because most programs use few of the messages. */
-function framed<Value>(name: string, fields: Fields, compilers: Compilers): Message<Value> {
-  checkFields(fields);
+function framed<Value>(name: string, definition: Definition, compilers: Compilers): Message<Value> {
+  checkFields(definition.fields);
   // The compiled function replaces this stub, so that V8 can inline it in other messages.
   const self: Message<Value> = {
     name,
+    definition,
     read(reader, end) {
-      self.read = compilers.read(fields) as Message<Value>["read"];
+      const read = compilers.read(codedFields(definition), passOf(name, definition));
+      self.read = read as Message<Value>["read"];
       return self.read(reader, end);
     },
     write(writer, value) {
-      self.write = compilers.write(fields);
+      self.write = compilers.write(codedFields(definition));
       self.write(writer, value);
     },
     decode(bytes) {
       const reader = new WireReader(bytes, elementsMax);
       const value = self.read(reader, bytes.length);
-      if (reader.failure === null) return ok(value);
-      return err({ code: "malformed-message", text: `${name}: ${reader.failure}` });
+      const { failure, refusal } = reader;
+      if (failure !== null) return err({ code: "malformed-message", text: `${name}: ${failure}` });
+      return refusal === null ? ok(value) : err({ code: "unsupported-field", text: refusal });
     },
     encode(value) {
       const writer = new WireWriter();
@@ -97,4 +111,38 @@ function framed<Value>(name: string, fields: Fields, compilers: Compilers): Mess
     },
   };
   return self;
+}
+
+function codedFields({ fields }: Definition): Fields {
+  const coded = Object.entries(fields).filter(([, { kind }]) => kind !== "omitted");
+  return Object.fromEntries(coded) as Fields;
+}
+
+/** Returns null if the message refuses nothing. */
+function passOf(name: string, { fields, isStrict }: Definition): Pass | null {
+  const skipped: boolean[] = [];
+  const refused = new Map<number, string>();
+  for (const [fieldName, { kind, number, harmless }] of Object.entries(fields)) {
+    if (kind !== "omitted") continue;
+    if (harmless === null) refused.set(number, protocolName(fieldName));
+    else skipped[number] = true;
+  }
+  if (!isStrict && refused.size === 0) return null;
+  return (reader, tag, end) => {
+    const number = tag >>> 3;
+    const field = skipped[number] === true ? null : refused.get(number);
+    if (typeof field === "string") {
+      if (reader.skipIsSet(tag, end))
+        reader.refusal ??= `Sampan does not support the field ${field} of ${name}`;
+      return;
+    }
+    reader.skip(tag, end);
+    if (field === undefined && isStrict)
+      reader.refusal ??= `Sampan does not support the unknown field ${number} of ${name}`;
+  };
+}
+
+/** Returns a field's name as .proto files spell it. */
+export function protocolName(name: string): string {
+  return name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
 }

@@ -25,6 +25,8 @@ export class WireReader {
   depth = 0;
   /** Set this if the fields must not keep the whole input in memory. */
   copiesBytes = false;
+  /** Names the first field that was refused. Reading goes on, so the rest of a frame is not affected. */
+  refusal: string | null = null;
 
   constructor(bytes: Uint8Array, elementsMax: number) {
     this.#bytes = Buffer.isBuffer(bytes)
@@ -121,6 +123,15 @@ export class WireReader {
     else this.fail(`unsupported wire type ${wireType}`);
     if (tag >>> 3 === 0) this.fail("a field without a number");
     this.close(limit);
+  }
+
+  /** Skips a field, and returns true if it has any value but zero, false or empty. */
+  skipIsSet(tag: number, limit: number): boolean {
+    const start = this.offset;
+    this.skip(tag, limit);
+    // An empty field has a length of zero, so each default value consists of zero bytes.
+    for (let at = start; at < this.offset; at++) if (this.#bytes[at] !== 0) return true;
+    return false;
   }
 
   /** Call at the end of a message or field to check that the last read did not overrun it. */

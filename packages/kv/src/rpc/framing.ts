@@ -9,7 +9,7 @@ import { gunzip, inflate } from "node:zlib";
 import { errorCode } from "@sampan/env";
 import type { Message } from "../proto/codec.ts";
 import { WireWriter } from "../proto/writer.ts";
-import { CallRefused } from "./handlers.ts";
+import { CallRefused, FieldRefused } from "./handlers.ts";
 import type { LargeRequests } from "./large-requests.ts";
 
 /** Clients do not limit what they send. This limit stops a bad length from exhausting memory. */
@@ -267,7 +267,9 @@ export class IncomingMessages implements AsyncIterableIterator<unknown> {
   #decode(bytes: Buffer): Step {
     const decoded = this.#message.decode(bytes);
     if (decoded.ok) return { done: false, value: decoded.value };
-    throw new CallRefused("invalid-argument", decoded.error.text);
+    const { code, text } = decoded.error;
+    if (code === "unsupported-field") throw new FieldRefused(text);
+    throw new CallRefused("invalid-argument", text);
   }
 }
 

@@ -50,6 +50,13 @@ export class CallRefused extends Error {
   }
 }
 
+/** Thrown for a request with a field that is not supported. */
+export class FieldRefused extends CallRefused {
+  constructor(reason: string) {
+    super("invalid-argument", reason);
+  }
+}
+
 /**
  * Implements a method. Any exception other than `CallRefused` is a server fault and becomes the
  * status INTERNAL. Other errors for the client are fields of the response.
@@ -62,4 +69,7 @@ export type Handler<Of> =
     : never;
 
 /** A method without a handler returns UNIMPLEMENTED, which clients use to detect features. */
-export type Handlers<Methods> = { readonly [Name in keyof Methods]?: Handler<Methods[Name]> };
+export type Handlers<Methods> = { readonly [Name in keyof Methods]?: Handler<Methods[Name]> } & {
+  /** Returns the response to a unary request with a field that is not supported, or null to fail the call. */
+  readonly refuseField?: (method: keyof Methods, reason: string) => object | null;
+};

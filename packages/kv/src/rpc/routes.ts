@@ -13,6 +13,8 @@ export type Route = {
   readonly response: Message<unknown>;
   /** Where its large messages wait for memory. */
   readonly large?: LargeRequests;
+  /** See `Handlers`. */
+  readonly refuseField?: (reason: string) => object | null;
 } & (
   | { readonly streams: false; readonly answer: UnaryHandler }
   | { readonly streams: true; readonly answer: StreamHandler }
@@ -31,7 +33,10 @@ export function routes<Methods extends object>(
   return methodsOf(service)
     .filter(({ name }) => answers[name] !== undefined)
     .map(({ name, path, method: { request, response, streams } }) => {
-      return { path, request, response, streams, large, answer: answers[name] } as Route;
+      const refuseField = (reason: string) =>
+        handlers.refuseField?.(name as keyof Methods, reason) ?? null;
+      const answer = answers[name];
+      return { path, request, response, streams, large, refuseField, answer } as Route;
     });
 }
 

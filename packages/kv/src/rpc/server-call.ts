@@ -6,7 +6,7 @@ import type { IncomingHttpHeaders, ServerHttp2Stream } from "node:http2";
 import type { Env, Timer } from "@sampan/env";
 import { drained } from "./drained.ts";
 import { acceptedEncodings, encodeFramed, IncomingMessages } from "./framing.ts";
-import { type Call, CallRefused, type Outbox, statusCodes } from "./handlers.ts";
+import { type Call, CallRefused, FieldRefused, type Outbox, statusCodes } from "./handlers.ts";
 import type { Route } from "./routes.ts";
 
 interface Status {
@@ -109,7 +109,11 @@ class ServerCall implements Outbox {
       }
       this.#end(ok);
     } catch (error) {
-      if (!this.#isOver) this.#end(this.#statusOf(error));
+      if (this.#isOver) return;
+      const isAnswerable = error instanceof FieldRefused && !route.streams;
+      const response = isAnswerable ? route.refuseField?.(error.message) : null;
+      if (response) this.#send(response);
+      this.#end(response ? ok : this.#statusOf(error));
     }
   }
 

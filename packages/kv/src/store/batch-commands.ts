@@ -8,7 +8,6 @@ import type { HealthFeedback } from "../proto/kvrpcpb.ts";
 import type {
   BatchCommandsRequest,
   BatchCommandsResponse,
-  CommandRequest,
   CommandResponse,
 } from "../proto/tikvpb.ts";
 import type { Call } from "../rpc/handlers.ts";
@@ -16,6 +15,7 @@ import { commandTable } from "./commands.ts";
 import type { Dispatcher } from "./dispatch.ts";
 import { EncodedRequests } from "./encoded-requests.ts";
 import { FloodFilter } from "./flood-filter.ts";
+import { refusedCommand } from "./refused-fields.ts";
 import { responseBytes } from "./response-size.ts";
 import { waitersMax } from "./transactional/lock-waits.ts";
 
@@ -127,7 +127,7 @@ class BatchStream {
     while (index < requests.count && this.#largeOpen < largeOpenMax && !this.#isFull()) {
       index = this.#filter.takeExcess(requests, index);
       if (index === requests.count) break;
-      this.#handle(requests.id(index), requests.decode(index));
+      this.#handle(requests, index);
       index += 1;
     }
     this.#filter.flush();
@@ -138,8 +138,7 @@ class BatchStream {
   #serveBundle(requests: EncodedRequests, from: number): number {
     let index = from;
     try {
-      for (; index < requests.count && !this.#isFull(); index++)
-        this.#handle(requests.id(index), requests.decode(index));
+      for (; index < requests.count && !this.#isFull(); index++) this.#handle(requests, index);
       return index;
     } catch (cause) {
       this.#failure ??= { cause };
@@ -153,7 +152,10 @@ class BatchStream {
   }
 
   /** A request that is served from memory needs no promise; its response joins the next frame. */
-  #handle(id: bigint, request: CommandRequest | null): void {
+  #handle(requests: EncodedRequests, index: number): void {
+    const id = requests.id(index);
+    const request = requests.decode(index);
+    const { refusal } = requests.reader;
     this.#open += 1;
     try {
       // Like TiKV, send an empty response to an unknown command, or the client would hang.
@@ -162,6 +164,10 @@ class BatchStream {
         return;
       }
       const { type } = request;
+      if (refusal !== null) {
+        this.#end(id, { type, value: refusedCommand(request, refusal) } as Draft<CommandResponse>);
+        return;
+      }
       const isLarge = commandTable[type].mayBeLarge;
       if (isLarge) this.#largeOpen += 1;
       const end = (response: object) => {

@@ -44,8 +44,10 @@ export class EncodedRequests {
     return this.#ids[index] ?? 0n;
   }
 
+  /** Afterwards, `reader.refusal` is set if the request has a field that is not supported. */
   decode(index: number): CommandRequest | null {
     const { reader } = this;
+    reader.refusal = null;
     const end = this.seek(index);
     reader.copiesBytes = this.#bufferBytes > 2 * (end - reader.offset) + sharedBytesMax;
     const request = CommandRequest.read(reader, end);

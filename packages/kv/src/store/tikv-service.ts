@@ -9,6 +9,7 @@ import { type Checks, type Command, commandTable, defaultChecks, txnChecks } fro
 import { type QueuedRequest, workOf } from "./queued-work.ts";
 import { createRangeCalls, type RangeCallDeps } from "./range-calls.ts";
 import type { createRawCalls } from "./raw/raw-calls.ts";
+import { refusedCall } from "./refused-fields.ts";
 import type { StaleReads } from "./stale/stale-reads.ts";
 import { findLock } from "./transactional/lock-commands.ts";
 import { lockWaitInfo } from "./transactional/lock-wait-info.ts";
@@ -44,6 +45,7 @@ export function createTikvService(deps: TikvServiceDeps): Handlers<(typeof Tikv)
     };
   return {
     ...(Object.fromEntries(unaryCommands) as object),
+    refuseField: refusedCall,
     BatchCommands: (frames, call) => batchCommands(dispatcher, frames, call),
     async *CoprocessorStream(requests, call) {
       for await (const request of requests) {

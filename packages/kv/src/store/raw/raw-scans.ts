@@ -66,7 +66,7 @@ export function createRawScans(rows: RawRows, requests: RawRequests, storeLimits
  * Refuses a read whose response has no error field. Clients skip a pair that carries an error, or take
  * it for an empty row. This region error, the one for an oversized request, reaches their callers.
  */
-export function refusePairs({ context }: RawRequest, message: string): Rejected {
+export function refusePairs({ context }: Pick<RawRequest, "context">, message: string): Rejected {
   return { regionError: { message, raftEntryTooLarge: { regionId: context?.regionId ?? 0n } } };
 }
 
