@@ -128,8 +128,10 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
                  or several: "plain|TLS")
   harbor-import  the import of an empty Harbor at HARBOR_URL that it fills, compared with skopeo sync
   management     list APIs on 100,000 artifacts, 16 clients (SAMPAN_BENCH_DATA=DIR reuses the data)
-  kv             a standalone node, 1 to 1,000 concurrent requests; peers: etcd, 0.3.0 to 0.5.0
-  kv-cluster     three replicated stores, 16 to 1,000 concurrent requests; peers: etcd, 0.3.0 to 0.5.0
+  kv             a standalone node, 1 to 1,000 concurrent requests, and a bulk load; peers: etcd,
+                 0.3.0 to 0.5.0, tikv (if BENCH_TIKV is a folder with tikv-server and pd-server)
+  kv-cluster     the same on three replicated stores, from 16 requests, and writes to 30 regions with
+                 their leaders spread; peers: as for kv
   kv-data        replace one of three stores with 1 GiB of memory, back up and restore, beside a tenth of
                  the data or the peer 0.5.0; move a quarter of it as one region (--only cluster or region)
   kv-overload    that cluster with limited CPU time, offered five times its capacity (needs root
@@ -178,7 +180,8 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
                  (SAMPAN_BENCH_DATA=DIR reuses the data)
   scan           a first scan, a new advisory in 10,000 images, a large feed; peers: trivy
   tidb           sysbench, its requests by type and an aggregate through TiDB (needs sysbench, TiDB), and
-                 TPC-C if GO_TPC names a built go-tpc; peers: unistore and 0.3.0 (default), none
+                 TPC-C if GO_TPC names a built go-tpc; peers: unistore and 0.3.0 (default), none,
+                 tikv (see kv)
   tidb-hot-row   4 and 256 sessions of TiDB update one row; peers: 0.4.0 (default), none
   tidb-log       sysbench on three stores, with and without BR's log backup (needs sysbench, TiDB, br)
   trust          manifest GETs with the signature gate on and off
@@ -192,9 +195,9 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
                kv-wire, kv-ycsb, management, p2p-small, production, profile, registry, registry-size,
                kv-overload, rocksdb, tidb, tidb-hot-row, tidb-log, trust and undo
   --only TEXT  run only workloads whose names contain TEXT; for registry, deletion, footprint, kv, kv-cluster,
-               kv-ycsb, lazy, management, p2p, p2p-files, p2p-image, p2p-large, p2p-rollout, p2p-simulated,
-               p2p-small, portal, production, replication, scan, tidb and undo; kv, kv-cluster and tidb
-               accept alternatives: "read-write|TPC-C"
+               kv-profile, kv-ycsb, lazy, management, p2p, p2p-files, p2p-image, p2p-large, p2p-rollout,
+               p2p-simulated, p2p-small, portal, production, replication, scan, tidb and undo;
+               kv, kv-cluster, kv-profile and tidb accept alternatives: "read-write|TPC-C"
   --seconds N  for production: duration of each load (10); for tidb: of the long load (600);
                for kv-pd: of the traffic (30)
   --nodes N, --size MB, --rate MBIT  for p2p and p2p-files: number of nodes (16 and 8),
@@ -216,7 +219,8 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
 
 Benchmarks run on the release's Node and RocksDB, which micromamba installs on first use. Without
 micromamba, or with SAMPAN_RUNTIME=local, they use this machine's. The results name both versions.
-kv, kv-cluster, kv-overload and tidb limit each store process to ${storeMegabytesMax} MB, which needs root.`;
+kv, kv-cluster, kv-overload and tidb limit each store process to ${storeMegabytesMax} MB, which needs root.
+Beside TiKV there is no limit, and both systems have their default settings.`;
 
 function readArguments() {
   try {

@@ -1,4 +1,4 @@
-// A TiDB server, on a Sampan node or on unistore, the store that is built into TiDB. Apart from addresses,
+// A TiDB server, on Sampan, on TiKV or on unistore, the store that is built into TiDB. Apart from addresses,
 // folders, telemetry and the log level, it has its default settings.
 
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
@@ -22,7 +22,7 @@ export function requireTidb(): void {
   );
 }
 
-/** `pd` is the address of a Sampan node, or null for unistore. */
+/** `pd` is the address of PD, or null for unistore. */
 export async function startTidb(directory: string, pd: string | null): Promise<Tidb> {
   const store = pd === null ? "unistore" : "tikv";
   const folder = join(directory, `tidb-on-${store}`);

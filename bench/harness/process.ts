@@ -197,3 +197,12 @@ export async function untilQuiet(
   }
   return false;
 }
+
+/** A cluster of several processes uses less than this share of a core while it is idle. */
+const settled = { forMs: 250, msMax: 30_000, cpuShare: 0.15 };
+
+/** Waits for the background work of a load that has just ended. An idle server costs a quarter second. */
+export async function untilSettled(server: Pick<Running, "name" | "cpuSeconds">): Promise<void> {
+  if (await untilQuiet(server, settled.forMs, settled.msMax, settled.cpuShare)) return;
+  console.error(`${server.name} is still busy ${settled.msMax / 1000} s after its load`);
+}

@@ -14,10 +14,26 @@ export interface KvLoad {
     | "put with a deadline"
     | "read-modify-write"
     | "get"
-    | "scan";
+    | "scan"
+    | "bulk load";
   /** The number of concurrent callers. Each sends its next request as soon as it has a response. */
   readonly inFlight: number;
+  /** A bulk load ends after its rows instead. */
   readonly seconds: number;
+  /** If true, the load uses the keys of `spread`. */
+  readonly isSpread?: boolean;
+}
+
+const spreadRegions = 30;
+const bulkRows = 200_000;
+
+/** Writes new rows of 1 KiB in batches of 128. Its rate counts rows, and its times are those of batches. */
+export const bulkLoad: KvLoad = { work: "bulk load", inFlight: 16, seconds: 0 };
+
+/** `when` follows the name of the work. */
+export function describeLoad({ work, inFlight, isSpread }: KvLoad, when = ""): string {
+  const where = isSpread ? ` on ${spreadRegions} regions` : "";
+  return `${work}${where}${when}, ${inFlight} in flight`;
 }
 
 /** The load generator's results. */
@@ -36,7 +52,7 @@ export interface KvTimes {
 }
 
 /** An open loop: operations begin at a fixed rate, and each fails after 5 s. */
-export interface KvOffer extends Omit<KvLoad, "inFlight"> {
+export interface KvOffer extends Pick<KvLoad, "work" | "seconds"> {
   readonly perSecond: number;
 }
 
@@ -49,12 +65,20 @@ export interface KvOffered {
 export interface KvLoadProgram {
   /** Writes every key. */
   fill(server: Served): Promise<void>;
+  /**
+   * Writes a second set of keys, splits it into regions, and gives each store the same number of their
+   * leaders. By default, neither Sampan nor TiKV merges a region within an hour of its split.
+   */
+  spread(server: Served): Promise<void>;
+  /** Returns how many of those regions each store leads. Throws if they are no longer spread. */
+  checkSpread(server: Served): Promise<number[]>;
   load(server: Served, load: KvLoad): Promise<KvTimes>;
   offer(server: Served, offer: KvOffer): Promise<KvOffered>;
 }
 
 /** More concurrency does not fill the store faster. */
-const fillersInFlight = 512;
+const fillersInFlight = 16;
+const prefixes = { usual: "key", spread: "spread" };
 
 export async function kvLoadProgram(): Promise<KvLoadProgram> {
   const need = {
@@ -69,10 +93,26 @@ export async function kvLoadProgram(): Promise<KvLoadProgram> {
     return await run(program, [server.name, address, ...args.map(String)]);
   };
   return {
-    fill: async (server) => void (await ask(server, "fill", fillersInFlight, 1)),
-    load: async (server, { work, inFlight, seconds }) =>
-      JSON.parse(await ask(server, work, inFlight, seconds)) as KvTimes,
+    fill: async (server) => void (await ask(server, prefixes.usual, "fill", fillersInFlight)),
+    async spread(server) {
+      await ask(server, prefixes.spread, "fill", fillersInFlight);
+      await ask(server, prefixes.spread, "spread", spreadRegions);
+    },
+    async checkSpread(server) {
+      const leaders = JSON.parse(await ask(server, prefixes.spread, "leaders")) as number[];
+      const total = leaders.reduce((sum, count) => sum + count, 0);
+      // PD may move a few leaders for their load.
+      const least = total / leaders.length / 2;
+      if (total >= spreadRegions && leaders.every((count) => count >= least)) return leaders;
+      const found = `the stores of ${server.url} lead ${leaders.join(", ")} regions`;
+      throw new Error(`${found}, not equal shares of ${spreadRegions}`);
+    },
+    async load(server, { work, inFlight, seconds, isSpread }) {
+      const prefix = isSpread ? prefixes.spread : prefixes.usual;
+      const amount = work === bulkLoad.work ? bulkRows : seconds;
+      return JSON.parse(await ask(server, prefix, work, inFlight, amount)) as KvTimes;
+    },
     offer: async (server, { work, perSecond, seconds }) =>
-      JSON.parse(await ask(server, work, `${perSecond}/s`, seconds)) as KvOffered,
+      JSON.parse(await ask(server, prefixes.usual, work, `${perSecond}/s`, seconds)) as KvOffered,
   };
 }

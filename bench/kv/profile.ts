@@ -7,25 +7,30 @@ import { join } from "node:path";
 import { createSampanKvCluster } from "../contenders/sampan-kv-cluster.ts";
 import { perfMissing, profile, removeSymbols, withSymbols } from "../harness/perf.ts";
 import type { Group } from "../harness/process-group.ts";
-import { type BenchOptions, BenchRefusal, type Row, row } from "../harness/result.ts";
-import { type KvLoad, type KvTimes, kvLoadProgram } from "./load.ts";
+import { type BenchOptions, BenchRefusal, isChosen, type Row, row } from "../harness/result.ts";
+import { bulkLoad, describeLoad, type KvLoad, type KvTimes, kvLoadProgram } from "./load.ts";
 
 const loads: readonly KvLoad[] = [
   { work: "put", inFlight: 16, seconds: 4 },
   { work: "put", inFlight: 128, seconds: 4 },
   { work: "get", inFlight: 128, seconds: 4 },
+  { work: "scan", inFlight: 128, seconds: 4 },
+  { work: "put", inFlight: 128, seconds: 4, isSpread: true },
+  bulkLoad,
 ];
 
 export async function benchKvProfile(options: BenchOptions): Promise<Row[]> {
   const complaint = perfMissing();
   if (complaint !== null) throw new BenchRefusal(complaint);
+  const chosen = loads.filter((load) => isChosen(describeLoad(load), options.only));
+  if (chosen.length === 0) throw new BenchRefusal(`no workload's name contains "${options.only}"`);
   const program = await kvLoadProgram();
   return withCluster(async (cluster) => {
     await program.fill(cluster);
     const rows: Row[] = [];
-    for (const load of loads) {
-      const name = `${load.work}, ${load.inFlight} in flight`;
-      const work = { name, round: () => program.load(cluster, load) };
+    for (const load of chosen) {
+      if (load.isSpread) await program.spread(cluster);
+      const work = { name: describeLoad(load), round: () => program.load(cluster, load) };
       const categories = await profile(pidsOf(cluster), work, options);
       rows.push(...(await byProcess(cluster, work)), ...categories);
     }

@@ -2,7 +2,7 @@
 
 import { mkdirSync } from "node:fs";
 import { connect, type Session } from "#clients/tidb/sql";
-import { createSampanKv, type StandaloneNode, type StoreSetup } from "../contenders/sampan-kv.ts";
+import type { StandaloneNode } from "../contenders/sampan-kv.ts";
 import { startTidb, type Tidb } from "../contenders/tidb.ts";
 import { prepare, type Table } from "./sysbench.ts";
 
@@ -21,11 +21,14 @@ export interface Side {
 /** Measurements by unit. */
 export type Figures = Readonly<Record<string, number>>;
 
-/** `setup` is null for unistore. */
+/** Starts a store with its data below `directory`. */
+export type StartStore = (directory: string) => Promise<StandaloneNode>;
+
+/** `startStore` is null for unistore. */
 export async function openSide(
   name: string,
   directory: string,
-  setup: StoreSetup | null,
+  startStore: StartStore | null,
 ): Promise<Side> {
   const stops: (() => Promise<void>)[] = [];
   const stop = async (): Promise<void> => {
@@ -33,7 +36,7 @@ export async function openSide(
   };
   try {
     mkdirSync(directory);
-    const store = setup && (await createSampanKv("transactional", setup).start(directory));
+    const store = startStore && (await startStore(directory));
     if (store !== null) stops.push(store.stop);
     const tidb = await startTidb(directory, store && new URL(store.url).host);
     stops.push(tidb.stop);

@@ -1,14 +1,16 @@
-// Compares TiDB on a standalone Sampan node with TiDB on an earlier release, and on unistore, which runs
-// inside TiDB's process. workloads.ts has the workloads.
+// Compares TiDB on a standalone Sampan node with TiDB on TiKV, on an earlier release, and on unistore, which
+// runs inside TiDB's process. workloads.ts has the workloads.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isInstalled } from "#harness/command";
-import type { StoreSetup } from "../contenders/sampan-kv.ts";
+import { missingTikv } from "#harness/tikv";
+import { createSampanKv } from "../contenders/sampan-kv.ts";
 import { prepareReleasedBuild } from "../contenders/sampan-released.ts";
 import { requireTidb } from "../contenders/tidb.ts";
-import { untilQuiet } from "../harness/process.ts";
+import { ownSetup, peakRow, startTikvNode, tikv } from "../contenders/tikv.ts";
+import { untilQuiet, untilSettled } from "../harness/process.ts";
 import {
   type BenchOptions,
   BenchRefusal,
@@ -18,11 +20,12 @@ import {
   type Row,
   row,
 } from "../harness/result.ts";
-import { type Figures, openSide, type Side, storeOf } from "./side.ts";
+import { type Figures, openSide, type Side, type StartStore, storeOf } from "./side.ts";
 import { goTpcProgram } from "./tpcc.ts";
 import { freshStore, release, unistore, type Workload, workloadsOf } from "./workloads.ts";
 
 const ours = "sampan";
+const knownPeers = [tikv, unistore, release];
 /** A store that is idle for this long has finished the compactions of a table's load. */
 const settledMs = 1_000;
 /** TiDB's own background requests can keep a store busier than that. */
@@ -40,10 +43,9 @@ type Seen = Map<string, Figures[]>;
 export async function benchTidb(options: BenchOptions): Promise<Row[]> {
   const plan = planOf(options);
   requirePrograms(plan);
-  const setups = new Map<string, StoreSetup | null>();
+  const setups = new Map<string, StartStore | null>();
   for (const name of new Set(plan.flatMap(({ names }) => names))) {
-    if (name === release) setups.set(name, { build: await prepareReleasedBuild(release) });
-    else setups.set(name, name === ours ? { memoryLimit: options.memoryLimit } : null);
+    setups.set(name, await storeFor(name, options));
   }
   const directory = mkdtempSync(join(tmpdir(), "sampan-tidb-"));
   const opened = new Map<string, Side>();
@@ -59,16 +61,11 @@ export async function benchTidb(options: BenchOptions): Promise<Row[]> {
         if (!plan.slice(index).some((later) => later.names.includes(name))) await side.stop();
       }
       const sides = names.flatMap((name) => opened.get(name) ?? []);
-      const store = storeOf(opened.get(ours) as Side);
-      store.startRecentPeak();
+      for (const { store } of sides) store?.startRecentPeak();
       const seen = await measure(workload, sides, options);
       measured.set(workload, seen.get(ours) ?? []);
       seen.set(freshStore, measured.get(workload.follows) ?? []);
-      const memory = { work: workload.name, unit: "MB, peak of the store", rounds: 1 };
-      const found = [
-        ...rowsOf(workload, seen),
-        limitedRow(memory, [store.memory().recent], options.memoryLimit.megabytes),
-      ];
+      const found = [...rowsOf(workload, seen), memoryRow(workload, sides, options)];
       await concurrently(sides, async (side) => workload.check?.(side));
       options.report(found);
       rows.push(...found);
@@ -80,11 +77,19 @@ export async function benchTidb(options: BenchOptions): Promise<Row[]> {
   }
 }
 
+async function storeFor(name: string, options: BenchOptions): Promise<StartStore | null> {
+  if (name === unistore) return null;
+  if (name === tikv) return startTikvNode;
+  const setup =
+    name === release ? { build: await prepareReleasedBuild(release) } : ownSetup(options);
+  return createSampanKv("transactional", setup).start;
+}
+
 function planOf(options: BenchOptions): Planned[] {
   const peers = options.peers.length > 0 ? options.peers : [unistore, release];
-  const unknown = peers.find((name) => ![unistore, release, "none"].includes(name));
+  const unknown = peers.find((name) => ![...knownPeers, "none"].includes(name));
   if (unknown !== undefined) {
-    throw new BenchRefusal(`unknown peer ${unknown}; available: ${unistore}, ${release}, none`);
+    throw new BenchRefusal(`unknown peer ${unknown}; available: ${knownPeers.join(", ")}, none`);
   }
   const all = workloadsOf(options);
   const chosen = all.filter(({ name, needsGoTpc }) => {
@@ -99,7 +104,7 @@ function planOf(options: BenchOptions): Planned[] {
   }
   return all.flatMap((workload) => {
     if (chosen.includes(workload)) {
-      const beside = [unistore, release].filter((name) => name in workload.peers);
+      const beside = knownPeers.filter((name) => name in workload.peers);
       return { workload, names: [ours, ...beside.filter((name) => peers.includes(name))] };
     }
     return chosen.some(({ follows }) => follows === workload) ? { workload, names: [ours] } : [];
@@ -110,6 +115,8 @@ function requirePrograms(plan: readonly Planned[]): void {
   if (!isInstalled("sysbench"))
     throw new BenchRefusal("sysbench is missing: apt-get install sysbench");
   requireTidb();
+  const complaint = plan.some(({ names }) => names.includes(tikv)) ? missingTikv() : null;
+  if (complaint !== null) throw new BenchRefusal(complaint);
   const goTpc = goTpcProgram() ?? "";
   if (plan.some(({ workload }) => workload.needsGoTpc) && !isInstalled(goTpc)) {
     throw new BenchRefusal(`GO_TPC names ${goTpc}, which is not a program; give an absolute path`);
@@ -142,9 +149,18 @@ async function measure(
   }
   const seen: Seen = new Map(sides.map(({ name }) => [name, []]));
   for (let round = 0; round < rounds; round += 1) {
-    for (const side of sides) seen.get(side.name)?.push(await workload.round(side));
+    for (const side of sides) {
+      seen.get(side.name)?.push(await workload.round(side));
+      if (side.store !== null && sides.length > 1) await untilSettled(side.store);
+    }
   }
   return seen;
+}
+
+function memoryRow({ name: work }: Workload, sides: readonly Side[], options: BenchOptions): Row {
+  const peakOf = (name: string): number[] =>
+    sides.flatMap((side) => (side.name === name ? storeOf(side).memory().recent : []));
+  return peakRow({ work, unit: "MB, peak of the store" }, peakOf(ours), peakOf(tikv), options);
 }
 
 function rowsOf({ name: work, peers, limits }: Workload, seen: Seen): Row[] {

@@ -1,5 +1,6 @@
 // The workloads of the TiDB benchmark, in the order in which they run, and their targets.
 
+import { tikv } from "../contenders/tikv.ts";
 import { childrenCpuSeconds, mainThreadCpuSeconds } from "../harness/process.ts";
 import type { BenchOptions } from "../harness/result.ts";
 import { profileRequests } from "./request-profile.ts";
@@ -95,7 +96,7 @@ export function workloadsOf({ tableRows, longLoadSeconds }: BenchOptions): Workl
 
   const readWrite: Workload = {
     name: `read-write transactions, ${threads} threads`,
-    peers: { [unistore]: { "/s": 0.6 }, [release]: {} },
+    peers: { [tikv]: {}, [unistore]: { "/s": 0.6 }, [release]: {} },
     limits: { [shareOfTidb]: 0.4 },
     prepare: oltp,
     round: (side) => transactions(side, loadOf("oltp_read_write")),
@@ -113,21 +114,21 @@ export function workloadsOf({ tableRows, longLoadSeconds }: BenchOptions): Workl
     },
     {
       name: `point selects, ${threads} threads`,
-      peers: { [unistore]: { "/s": 0.6 } },
+      peers: { [tikv]: {}, [unistore]: { "/s": 0.6 } },
       prepare: oltp,
       round: (side) => transactions(side, loadOf("oltp_point_select")),
     },
     {
       name: `TPC-C, one warehouse, ${tpccThreads} threads`,
       needsGoTpc: true,
-      peers: { [release]: { [storeCpu]: 2 } },
+      peers: { [tikv]: {}, [release]: { [storeCpu]: 2 } },
       prepare: prepareTpcc,
       round: tpccTransactions,
       check: checkTpcc,
     },
     {
       name: `filtered aggregate over ${tableRows.toLocaleString("en")} rows`,
-      peers: { [unistore]: { ms: 2 } },
+      peers: { [tikv]: {}, [unistore]: { ms: 2 } },
       limits: { [mainThreadShare]: 15 },
       prepare: large,
       round: aggregates,
@@ -167,7 +168,8 @@ async function aggregates(side: Side): Promise<Figures> {
   const ms = (performance.now() - startMs) / aggregatesPerRound;
   const mainMs = ((mainSeconds() - mainBefore) * 1000) / aggregatesPerRound;
   const cpu = cpuOf(aggregatesPerRound);
-  const storeMs = cpu[storeCpu];
+  // TiKV serves no request on its main thread.
+  const storeMs = side.name === tikv ? undefined : cpu[storeCpu];
   return { ms, ...cpu, ...(storeMs ? { [mainThreadShare]: (100 * mainMs) / storeMs } : {}) };
 }
 

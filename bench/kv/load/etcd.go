@@ -14,7 +14,7 @@ func connectionCount(inFlight int) int {
 	return max(1, min(inFlight/4, 32))
 }
 
-func openEtcd(address string, inFlight int) (works, error) {
+func openEtcd(address string, inFlight int) (*store, error) {
 	leader, err := leaderOf(address)
 	if err != nil {
 		return nil, err
@@ -30,7 +30,15 @@ func openEtcd(address string, inFlight int) (works, error) {
 	}
 	var turn atomic.Uint64
 	next := func() *clientv3.Client { return clients[turn.Add(1)%uint64(len(clients))] }
-	return works{
+	writeBatch := func(ctx context.Context, keys, values [][]byte) error {
+		puts := make([]clientv3.Op, len(keys))
+		for index, key := range keys {
+			puts[index] = clientv3.OpPut(string(key), string(values[index]))
+		}
+		_, err := next().Txn(ctx).Then(puts...).Commit()
+		return err
+	}
+	return &store{writeBatch: writeBatch, works: works{
 		"put": func(ctx context.Context, key []byte) error {
 			_, err := next().Put(ctx, string(key), string(value))
 			return err
@@ -46,7 +54,7 @@ func openEtcd(address string, inFlight int) (works, error) {
 			_, err := next().Get(ctx, string(key), clientv3.WithFromKey(), clientv3.WithLimit(scanRows))
 			return err
 		},
-	}, nil
+	}}, nil
 }
 
 // incrementInEtcd writes only if the key is unchanged since the read, and otherwise starts again.

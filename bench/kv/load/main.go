@@ -1,5 +1,5 @@
-// A load generator for Sampan (through client-go) and etcd (through clientv3). It is one program, so
-// that both are measured with the same clock and the same loop.
+// A load generator for Sampan and TiKV (through client-go) and etcd (through clientv3). It is one
+// program, so that all are measured with the same clock and the same loop.
 package main
 
 import (
@@ -30,13 +30,27 @@ const (
 	settling = 500 * time.Millisecond
 )
 
+const usage = `usage: kv-load raw|transactional|etcd ADDRESS KEY-PREFIX ACTION
+
+  WORK IN-FLIGHT SECONDS      measure put, read-modify-write, get or scan
+  WORK RATE/s SECONDS         start operations at a fixed rate
+  fill IN-FLIGHT              write every key once
+  "bulk load" IN-FLIGHT ROWS  write rows of 1 KiB in batches, under a new prefix
+  spread REGIONS              split the keys into regions, and spread their leaders
+  leaders                     count the leaders of those regions by store`
+
 // An operation is one request or transaction for a random key.
 type operation func(ctx context.Context, key []byte) error
 
 // A store's operations by name. Each caller has its own connections.
 type works map[string]operation
 
-var stores = map[string]func(address string, inFlight int) (works, error){
+type store struct {
+	works      works
+	writeBatch batchWriter
+}
+
+var stores = map[string]func(address string, inFlight int) (*store, error){
 	"raw":           openRaw,
 	"transactional": openTransactional,
 	"etcd":          openEtcd,
@@ -72,52 +86,54 @@ func main() {
 }
 
 func run(words []string) error {
-	if len(words) != 5 {
-		return fmt.Errorf("usage: kv-load STORE ADDRESS WORK IN-FLIGHT|RATE/s SECONDS")
+	if len(words) < 4 {
+		return fmt.Errorf("%s", usage)
 	}
-	open := stores[words[0]]
-	amount, isRate := strings.CutSuffix(words[3], "/s")
-	inFlight, _ := strconv.Atoi(amount)
-	seconds, _ := strconv.ParseFloat(words[4], 64)
-	if open == nil || inFlight < 1 || seconds <= 0 {
-		return fmt.Errorf("there is no such load: %v", words)
+	kind, address, keys, name := words[0], words[1], keySpace(words[2]), words[3]
+	open := stores[kind]
+	words = append(words, "", "")
+	first, isRate := strings.CutSuffix(words[4], "/s")
+	count, _ := strconv.Atoi(first)
+	amount, _ := strconv.ParseFloat(words[5], 64)
+	regions := layout{pd: address, keys: keys, isRaw: kind == "raw"}
+	switch {
+	case name == "leaders":
+		return report(regions.leaders())
+	case open == nil || count < 1:
+		return fmt.Errorf("%s", usage)
+	case name == "spread":
+		return regions.spread(count)
 	}
-	works, err := open(words[1], inFlight)
+	store, err := open(address, count)
 	if err != nil {
 		return err
 	}
-	if words[2] == "fill" {
-		return fill(works["put"], inFlight)
-	}
-	work := works[words[2]]
-	if work == nil {
-		return fmt.Errorf("%s has no work %s", words[0], words[2])
-	}
-	if isRate {
+	work := store.works[name]
+	switch {
+	case name == "fill":
+		return fill(store.writeBatch, keys, count)
+	case amount <= 0:
+		return fmt.Errorf("%s", usage)
+	case name == "bulk load":
+		return report(bulkLoad(store.writeBatch, int(amount), count))
+	case work == nil:
+		return fmt.Errorf("%s has no work %s", kind, name)
+	case isRate:
 		// The library logs each operation that times out.
 		log.SetLevel(zap.FatalLevel)
-		return json.NewEncoder(os.Stdout).Encode(offer(work, inFlight, int(seconds)))
+		return report(offer(work, keys, count, int(amount)), nil)
 	}
-	measured, err := measure(work, inFlight, time.Duration(seconds*float64(time.Second)))
+	return report(measure(work, keys, count, time.Duration(amount*float64(time.Second))))
+}
+
+func report[Value any](value Value, err error) error {
 	if err != nil {
 		return err
 	}
-	return json.NewEncoder(os.Stdout).Encode(measured)
+	return json.NewEncoder(os.Stdout).Encode(value)
 }
 
-// fill writes every key once.
-func fill(put operation, inFlight int) error {
-	return each(inFlight, func(caller int) error {
-		for index := caller; index < keyCount; index += inFlight {
-			if err := put(context.Background(), keyAt(index)); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-}
-
-func measure(work operation, inFlight int, duration time.Duration) (result, error) {
+func measure(work operation, keys keySpace, inFlight int, duration time.Duration) (result, error) {
 	times := make([][]time.Duration, inFlight)
 	var early atomic.Int64
 	start := time.Now().Add(settling)
@@ -130,7 +146,7 @@ func measure(work operation, inFlight int, duration time.Duration) (result, erro
 			}
 			// Each caller has its own keys, because transactions that write the same key conflict.
 			index := rand.IntN(keyCount/inFlight)*inFlight + caller
-			if err := work(context.Background(), keyAt(index)); err != nil {
+			if err := work(context.Background(), keys.at(index)); err != nil {
 				return err
 			}
 			if before.After(start) {
@@ -140,14 +156,18 @@ func measure(work operation, inFlight int, duration time.Duration) (result, erro
 			}
 		}
 	})
-	seconds := time.Since(start).Seconds()
+	elapsed := time.Since(start)
 	if err != nil {
 		return result{}, err
 	}
 	all := slices.Concat(times...)
-	slices.Sort(all)
-	at := func(percent int) float64 { return all[len(all)*percent/100].Seconds() * 1000 }
-	return result{len(all), seconds, at(50), at(99), len(all) + int(early.Load()), cpuSeconds()}, nil
+	return resultOf(all, elapsed, len(all), len(all)+int(early.Load())), nil
+}
+
+func resultOf(times []time.Duration, elapsed time.Duration, count, total int) result {
+	slices.Sort(times)
+	at := func(percent int) float64 { return times[len(times)*percent/100].Seconds() * 1000 }
+	return result{count, elapsed.Seconds(), at(50), at(99), total, cpuSeconds()}
 }
 
 func cpuSeconds() float64 {
@@ -174,6 +194,9 @@ func each(count int, caller func(index int) error) error {
 	return <-errors
 }
 
-func keyAt(index int) []byte {
-	return fmt.Appendf(nil, "key-%012d", index)
+// A keySpace is the prefix of a set of keys.
+type keySpace string
+
+func (prefix keySpace) at(index int) []byte {
+	return fmt.Appendf(nil, "%s-%012d", prefix, index)
 }

@@ -20,7 +20,7 @@ type offered struct {
 
 // offer is an open loop: it starts operations at a fixed rate, however many are in flight. It returns
 // when the last one has ended.
-func offer(work operation, perSecond int, seconds int) offered {
+func offer(work operation, keys keySpace, perSecond int, seconds int) offered {
 	result := offered{Succeeded: make([]int64, seconds)}
 	// Each collection scans the stacks of all waiting operations.
 	debug.SetGCPercent(400)
@@ -29,7 +29,7 @@ func offer(work operation, perSecond int, seconds int) offered {
 	var group sync.WaitGroup
 	for next := 0; second() < seconds; time.Sleep(5 * time.Millisecond) {
 		for due := int(time.Since(start).Seconds() * float64(perSecond)); next < due; next++ {
-			key := keyAt(next % keyCount)
+			key := keys.at(next % keyCount)
 			group.Go(func() {
 				if second() >= seconds {
 					return

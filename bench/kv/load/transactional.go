@@ -4,12 +4,14 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"sync"
 
 	tikverr "github.com/tikv/client-go/v2/error"
 	"github.com/tikv/client-go/v2/txnkv"
+	"github.com/tikv/client-go/v2/txnkv/transaction"
 )
 
-func openTransactional(address string, _ int) (works, error) {
+func openTransactional(address string, _ int) (*store, error) {
 	client, err := txnkv.NewClient([]string{address})
 	if err != nil {
 		return nil, err
@@ -27,7 +29,26 @@ func openTransactional(address string, _ int) (works, error) {
 			return txn.Commit(ctx)
 		}
 	}
-	return works{
+	writeBatch := func(ctx context.Context, keys, values [][]byte) error {
+		txn, err := client.Begin()
+		if err != nil {
+			return err
+		}
+		// Commit returns before the secondary keys are committed, and the load must not leave locks.
+		var background sync.WaitGroup
+		defer background.Wait()
+		txn.SetBackgroundGoroutineLifecycleHooks(transaction.LifecycleHooks{
+			Pre:  func() { background.Add(1) },
+			Post: background.Done,
+		})
+		for index, key := range keys {
+			if err := txn.Set(key, values[index]); err != nil {
+				return err
+			}
+		}
+		return txn.Commit(ctx)
+	}
+	return &store{writeBatch: writeBatch, works: works{
 		"put":           put(true),
 		"two-phase put": put(false),
 		"put with a deadline": func(_ context.Context, key []byte) error {
@@ -36,7 +57,7 @@ func openTransactional(address string, _ int) (works, error) {
 			return put(true)(ctx, key)
 		},
 		"read-modify-write": func(ctx context.Context, key []byte) error {
-			return incrementInSampan(ctx, client, key)
+			return incrementInTransaction(ctx, client, key)
 		},
 		// Reads the latest value, as etcd does. A single key needs no timestamp.
 		"get": func(ctx context.Context, key []byte) error {
@@ -62,11 +83,11 @@ func openTransactional(address string, _ int) (works, error) {
 			}
 			return nil
 		},
-	}, nil
+	}}, nil
 }
 
-// incrementInSampan runs an optimistic transaction, and starts again after a write conflict.
-func incrementInSampan(ctx context.Context, client *txnkv.Client, key []byte) error {
+// incrementInTransaction runs an optimistic transaction, and starts again after a write conflict.
+func incrementInTransaction(ctx context.Context, client *txnkv.Client, key []byte) error {
 	for {
 		txn, err := client.Begin()
 		if err != nil {
