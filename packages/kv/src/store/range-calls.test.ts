@@ -92,7 +92,11 @@ test("no region is split within a key, whatever bytes the placement driver is gi
     assert.ok(region);
     await world.store.split(region, [m, encodeRegionKey("memcomparable", z)]);
     assert.equal(world.regions().length, 2);
-    const answer = await call(world.store, "KvScan", { ...scan, context: firstContext(world) });
+    const answer = await call(world.store, "KvScan", {
+      ...scan,
+      context: firstContext(world),
+      startKey: z,
+    });
     assert.equal(answer.regionError, null);
   });
 });

@@ -55,13 +55,10 @@ export function createReverseScans(simulated: SimulatedCluster): ClusterFeature 
   }
 
   /** Returns the names of the keys, or null if the request must be repeated. */
-  async function read(
-    { tikv }: Cluster,
-    { context }: Region,
-    startKey: Uint8Array,
-    version: Timestamp,
-  ) {
-    const request = { context, startKey, endKey, version, reverse: true, limit: descending.length };
+  async function read(cluster: Cluster, region: Region, startKey: Uint8Array, version: Timestamp) {
+    const { tikv } = cluster;
+    const range = { startKey, endKey: cluster.scanEnd(region, endKey, true), reverse: true };
+    const request = { ...range, context: region.context, version, limit: descending.length };
     const response = await (isRawKv ? tikv.RawScan(request) : tikv.KvScan(request));
     if (response.regionError?.keyNotInRegion) operations.add("reverse-scans wrong-region");
     const pairs = "kvs" in response ? response.kvs : response.pairs;

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { IoError } from "@sampan/env";
 import {
   containsKey,
+  decodeRegionKey,
   encodeRegionKey,
   keyCoding,
   type Region,
@@ -120,8 +121,10 @@ async function restore(
 async function restored(world: StoreWorld, version = 10_000n): Promise<string[]> {
   const rows: string[] = [];
   for (const region of world.regions()) {
+    const start = decodeRegionKey("memcomparable", region.startKey);
     const { pairs } = await call(world.store, "KvScan", {
       context: contextOf(region, "v1"),
+      startKey: start.ok ? start.value : region.startKey,
       version,
       limit: 10_000,
     });

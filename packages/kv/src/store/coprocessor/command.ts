@@ -11,7 +11,12 @@ import type { Draft } from "../../proto/codec.ts";
 import type { Request, Response } from "../../proto/coprocessor.ts";
 import type { Call } from "../../rpc/handlers.ts";
 import type { Command } from "../commands.ts";
-import { checkLeaderAfter, type KeyRange } from "../regions/region-guard.ts";
+import {
+  checkLeaderAfter,
+  type KeyRange,
+  keyOutside,
+  requestedRange,
+} from "../regions/region-guard.ts";
 import { checksNewer, findNewer } from "../transactional/check-newer.ts";
 import { EngineView, locksFor, spanOf } from "../transactional/engine-view.ts";
 import type { TxnScheduler } from "../transactional/txn-scheduler.ts";
@@ -65,7 +70,7 @@ export function createCoprocessorCommand(
     const region = regions.range(context, "transactional", noKey);
     if (!("start" in region)) return { regionError: region };
     const ranges = rangesOf(request);
-    const outside = keyOutside(region, ranges);
+    const outside = firstOutside(region, ranges);
     const misplaced = outside === null ? null : regions.check(context, "transactional", [outside]);
     if (misplaced !== null) return { regionError: misplaced };
     if (readTs === 0n) return { otherError: "the coprocessor request has no start_ts" };
@@ -84,16 +89,14 @@ export function createCoprocessorCommand(
 }
 
 function rangesOf({ ranges }: Request): KeyRange[] {
-  return ranges.map(({ start, end }) => ({ start, end: end.length === 0 ? null : end }));
+  return ranges.map(({ start, end }) => requestedRange(start, end));
 }
 
 /** Returns a key of the ranges that the region lacks. Clipping them would silently lose rows. */
-function keyOutside(region: KeyRange, ranges: readonly KeyRange[]): Key | null {
-  for (const { start, end } of ranges) {
-    if (end !== null && Buffer.compare(start, end) >= 0) continue;
-    if (!contains(region, start)) return start;
-    if (region.end !== null && (end === null || Buffer.compare(end, region.end) > 0))
-      return region.end;
+function firstOutside(region: KeyRange, ranges: readonly KeyRange[]): Key | null {
+  for (const range of ranges) {
+    const key = keyOutside(region, range);
+    if (key !== null) return key;
   }
   return null;
 }

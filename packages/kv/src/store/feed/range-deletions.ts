@@ -25,7 +25,7 @@ import { awaitEarlierWrites, barrier } from "../garbage-index.ts";
 import type { MixedRows, Writer } from "../key-mode/mixed-rows.ts";
 import type { PlacementDriver } from "../placement.ts";
 import type { RegionBackend } from "../regions/region-backend.ts";
-import { clipRange, type KeyRange } from "../regions/region-guard.ts";
+import { clipRange, type KeyRange, keyOutside, requestedRange } from "../regions/region-guard.ts";
 import type { Fence } from "../transactional/range-fences.ts";
 import { walkStoredLocks } from "../transactional/stored-locks.ts";
 import type { TxnScheduler } from "../transactional/txn-scheduler.ts";
@@ -95,6 +95,9 @@ export class RangeDeletions {
     const { mixed, scheduler } = this.#deps;
     const region = scheduler.regions.range(context, "transactional", startKey);
     if (!("start" in region)) return { regionError: region };
+    const outside = keyOutside(region, requestedRange(startKey, endKey));
+    const regionError = outside && scheduler.regions.check(context, "transactional", [outside]);
+    if (regionError !== null) return { regionError };
     const range = clipRange(region, [startKey, endKey]);
     if (range === null || notifyOnly) return {};
     return (await this.#run({ range, write: mixed.proposer(context, "transactional") })) ?? {};

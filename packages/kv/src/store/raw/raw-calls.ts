@@ -15,6 +15,7 @@ import {
 } from "../../proto/kvrpcpb.ts";
 import type { Rejected } from "../commands.ts";
 import { keySizeError } from "../key-size.ts";
+import { requestedRange } from "../regions/region-guard.ts";
 import { crc64 } from "./crc64.ts";
 import type { RawRequests } from "./raw-requests.ts";
 import type { RawValue } from "./raw-value.ts";
@@ -63,14 +64,18 @@ export function createRawCalls(deps: RawWriteDeps, reads: RawRequests, version: 
     if (request.algorithm !== ChecksumAlgorithm.crc64Xor) {
       return refuse(`unsupported checksum algorithm ${request.algorithm}`);
     }
+    const rawRequest = { context: request.context, cf: "" };
     const sum = { checksum: 0n, totalKvs: 0n, totalBytes: 0n };
     for (const { startKey, endKey } of request.ranges) {
-      const end = endKey.length === 0 ? null : endKey;
       const refused = await reads.onRange<Rejected | { readonly error: string } | null>(
-        { context: request.context, cf: "" },
-        { range: { start: startKey, end }, from: startKey },
+        rawRequest,
+        { range: requestedRange(startKey, endKey), from: startKey },
         refuse,
-        async (family, range) => {
+        async (family, range, region) => {
+          // Clients continue at the region's end, but never return to the keys before it.
+          const head = { start: startKey, end: region.start };
+          const rejected = reads.beyondRegion(rawRequest, head, region);
+          if (rejected !== null) return rejected;
           await rows.scan(family, { range, reverse: false, keyOnly: false }, (key, value) => {
             sum.checksum ^= crc64([key, value]);
             sum.totalKvs += 1n;

@@ -7,7 +7,7 @@ import type { Context } from "../../proto/kvrpcpb.ts";
 import type { Admission } from "../admission.ts";
 import type { Rejected } from "../commands.ts";
 import type { KeyUse } from "../key-mode/store-mode.ts";
-import type { KeyRange, RegionGuard } from "../regions/region-guard.ts";
+import { type KeyRange, keyOutside, type RegionGuard } from "../regions/region-guard.ts";
 
 /** In API V2, clients prefix every raw key with `r`, which separates it from transactional keys. */
 const rawSpace: KeyRange = { start: Buffer.from("r"), end: Buffer.from("s") };
@@ -59,9 +59,14 @@ export class RawRequests {
     return this.#admit(request, refuse, (family) => {
       const region = this.#regions.range(request.context, "raw", from);
       if (!("start" in region)) return { regionError: region };
-      const common = commonRange(range, region);
-      return run(family, this.#version === "v2" ? commonRange(common, rawSpace) : common, region);
+      return run(family, commonRange(this.#rawPart(range), region), region);
     });
+  }
+
+  /** Returns null if the region contains every raw key of the range, and otherwise a rejection. */
+  beyondRegion(request: RawRequest, range: KeyRange, region: KeyRange): Rejected | null {
+    const outside = keyOutside(region, this.#rawPart(range));
+    return outside && this.misplaced(request, [outside]);
   }
 
   /** Checks the request's region again. Returns null if it is current and contains the keys. */
@@ -83,6 +88,10 @@ export class RawRequests {
   grow({ context }: RawRequest, { count: rows, bytes }: WriteBatch): Rejected | null {
     const regionError = this.#regions.grow(context, { rows, bytes, hasValues: true });
     return regionError === null ? null : { regionError };
+  }
+
+  #rawPart(range: KeyRange): KeyRange {
+    return this.#version === "v2" ? commonRange(range, rawSpace) : range;
   }
 
   #admit<Reply>(

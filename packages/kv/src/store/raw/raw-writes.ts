@@ -9,6 +9,7 @@ import type { MixedRows } from "../key-mode/mixed-rows.ts";
 import { keySizeError } from "../key-size.ts";
 import type { Latches } from "../latches.ts";
 import type { Proposer } from "../regions/propose.ts";
+import { requestedRange } from "../regions/region-guard.ts";
 import type { RawRequest, RawRequests } from "./raw-requests.ts";
 import type { RawEntry, RawRows } from "./raw-rows.ts";
 
@@ -110,12 +111,13 @@ export function createRawWrites(deps: RawWriteDeps, version: ApiVersion) {
     rawDelete: (request) => remove(request, [request.key]),
     rawBatchDelete: (request) => remove(request, request.keys),
 
-    /** An empty end key deletes from the start key to the end of the region. */
+    /** The region must contain the whole range, so only the last one serves an empty end key. */
     rawDeleteRange: (request) => {
       const { startKey, endKey } = request;
-      const end = endKey.length === 0 ? null : endKey;
-      const asked = { range: { start: startKey, end }, from: startKey };
-      return requests.onRange<object>(request, asked, refuse, async (family, range) => {
+      const asked = { range: requestedRange(startKey, endKey), from: startKey };
+      return requests.onRange<object>(request, asked, refuse, async (family, range, region) => {
+        const rejected = requests.beyondRegion(request, asked.range, region);
+        if (rejected !== null) return rejected;
         if (mixed.arePossible) {
           return (await mixed.deleteRaw(request.context, family, rows.bounds(range))) ?? {};
         }

@@ -58,6 +58,22 @@ export async function checkLeaderAfter(
   return othersLead() ?? regions.check(context, "transactional", []);
 }
 
+/**
+ * Returns a key of the range that the region lacks, or null if there is none. A command whose client does
+ * not continue at the region's end must refuse such a range, because it would do only part of its work.
+ */
+export function keyOutside(region: KeyRange, { start, end }: KeyRange): Key | null {
+  if (end !== null && Buffer.compare(start, end) >= 0) return null;
+  if (Buffer.compare(start, region.start) < 0) return start;
+  if (region.end === null || (end !== null && Buffer.compare(end, region.end) <= 0)) return null;
+  return Buffer.compare(start, region.end) > 0 ? start : region.end;
+}
+
+/** Returns the range of a request, in which an empty end key is unbounded. */
+export function requestedRange(start: Key, end: Key): KeyRange {
+  return { start, end: end.length === 0 ? null : end };
+}
+
 /** Clips a client's range to a region, or returns null. An empty bound is unbounded. */
 export function clipRange(region: KeyRange, [from, to]: readonly [Key, Key]): KeyRange | null {
   const start = Buffer.compare(from, region.start) > 0 ? from : region.start;

@@ -10,12 +10,13 @@ type Request = readonly [region: number, way: "forward" | "reverse", from: strin
 /** The three regions hold ab, cd and ef. An empty bound is unbounded. */
 const scans: readonly (readonly [Request, string])[] = [
   [[0, "forward", "", ""], "ab"],
-  [[1, "forward", "c", "z"], "cd"],
+  [[1, "forward", "c", "e"], "cd"],
+  [[1, "forward", "", ""], "wrong region"],
   [[1, "forward", "e", "e"], ""],
   [[1, "forward", "b", "e"], "wrong region"],
   [[1, "forward", "e", "z"], "wrong region"],
   [[2, "reverse", "", ""], "fe"],
-  [[2, "reverse", "z", "a"], "fe"],
+  [[2, "reverse", "z", "e"], "fe"],
   [[1, "reverse", "e", ""], "dc"],
   [[1, "reverse", "d", "c"], "c"],
   [[1, "reverse", "c", "c"], ""],
@@ -26,6 +27,13 @@ const scans: readonly (readonly [Request, string])[] = [
   [[2, "reverse", "c", "a"], "wrong region"],
   [[0, "reverse", "", ""], unboundedReason],
   [[1, "reverse", "", "c"], unboundedReason],
+];
+
+/** These name an end beyond their region, which only a raw scan may do. */
+const longScans: readonly (readonly [Request, string])[] = [
+  [[1, "forward", "c", "z"], "cd"],
+  [[1, "forward", "c", "e\0"], "cd"],
+  [[2, "reverse", "z", "a"], "fe"],
 ];
 
 async function prepare({ apiVersion, regions, store }: StoreWorld, method: Method) {
@@ -54,9 +62,8 @@ async function prepare({ apiVersion, regions, store }: StoreWorld, method: Metho
 
   return async ([region, way, from, to]: Request): Promise<string> => {
     const reverse = way === "reverse";
-    const range = reverse
-      ? { startKey: upperOf(from), endKey: keyOf(to) }
-      : { startKey: keyOf(from), endKey: upperOf(to) };
+    const startKey = reverse ? upperOf(from) : keyOf(from);
+    const range = { startKey, endKey: to === "" ? Buffer.alloc(0) : keyOf(to) };
     const fields = { ...range, ranges: [range], limit: 9, eachLimit: 9, version: 3n };
     const response = await call(store, method, { ...fields, reverse, context: contextAt(region) });
     const { regionError } = response;
@@ -76,8 +83,10 @@ for (const apiVersion of ["v1", "v1ttl", "v2"] as const) {
         for (const [request, expected] of scans) {
           assert.equal(await scan(request), expected, JSON.stringify(request));
         }
-        const startsAtRegion = method === "KvScan" && apiVersion === "v1";
-        assert.equal(await scan([1, "forward", "", ""]), startsAtRegion ? "cd" : "wrong region");
+        for (const [request, raw] of longScans) {
+          const expected = method === "KvScan" ? "wrong region" : raw;
+          assert.equal(await scan(request), expected, JSON.stringify(request));
+        }
       });
     });
   }

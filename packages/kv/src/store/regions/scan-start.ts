@@ -4,7 +4,7 @@
 
 import type { Key } from "../../core/index.ts";
 import { APIVersion, type ScanRequest } from "../../proto/kvrpcpb.ts";
-import type { KeyRange } from "./region-guard.ts";
+import { type KeyRange, keyOutside, requestedRange } from "./region-guard.ts";
 
 type Scan = Pick<ScanRequest, "context" | "endKey" | "reverse" | "startKey">;
 
@@ -36,4 +36,14 @@ export function checkScanStart(region: KeyRange, scan: Scan): Key | "unbounded" 
   const isKeyspaceEnd =
     scan.context?.apiVersion === APIVersion.v2 && upper.length === keyspacePrefixBytes;
   return hasUpper && !isKeyspaceEnd ? end : "unbounded";
+}
+
+/**
+ * As in TiKV, a transactional scan that names an end must also end in the region. Returns null if it
+ * does, or else a key for the region error.
+ */
+export function checkScanEnd(region: KeyRange, { startKey, endKey, reverse }: Scan): Key | null {
+  if (endKey.length === 0) return null;
+  const range = reverse ? requestedRange(endKey, startKey) : requestedRange(startKey, endKey);
+  return keyOutside(region, range);
 }

@@ -91,14 +91,16 @@ export class RawClient {
     let startKey: Uint8Array | null = Buffer.from(start);
     while (startKey !== null && Buffer.compare(startKey, endKey) < 0) {
       const region: Region = this.#find(startKey, false);
-      const request = { context: this.#context(region), startKey, endKey };
+      const next = this.#userKey(region.endKey);
+      const until = next !== null && Buffer.compare(next, endKey) < 0 ? next : endKey;
+      const request = { context: this.#context(region), startKey, endKey: until };
       const answer: RawDeleteRangeResponse = await call(
         this.#world.store,
         "RawDeleteRange",
         request,
       );
       assert.equal(answer.error, "");
-      if (answer.regionError === null) startKey = this.#userKey(region.endKey);
+      if (answer.regionError === null) startKey = next;
       else this.reload();
     }
   }

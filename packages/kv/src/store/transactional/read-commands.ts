@@ -10,7 +10,7 @@ import type { Context, KeyError, ScanResponse } from "../../proto/kvrpcpb.ts";
 import type { Rejected, ResponseOf } from "../commands.ts";
 import { PairsWriter } from "../encoded-pairs.ts";
 import { checkLeaderAfter, clipRange, type KeyRange } from "../regions/region-guard.ts";
-import { checkScanStart, unboundedReason } from "../regions/scan-start.ts";
+import { checkScanEnd, checkScanStart, unboundedReason } from "../regions/scan-start.ts";
 import { type ResponseLimits, tooLargeReason } from "../response-limits.ts";
 import { checksNewer, findNewer } from "./check-newer.ts";
 import { EngineView, locksFor } from "./engine-view.ts";
@@ -129,8 +129,7 @@ export const scan: TxnCommand<"scan"> = (scheduler, request, { mayHold }) => {
   const limit = Math.min(request.limit, limits.rowsMax + 1);
   const region = scheduler.regions.range(context, "transactional", noKey);
   if (!("start" in region)) return { regionError: region };
-  // A forward scan without a start key reads the region from its start.
-  const outside = reverse || startKey.length > 0 ? checkScanStart(region, request) : null;
+  const outside = checkScanStart(region, request) ?? checkScanEnd(region, request);
   if (outside === "unbounded") return aborted(unboundedReason);
   const regionError = outside && scheduler.regions.check(context, "transactional", [outside]);
   if (regionError !== null) return { regionError };

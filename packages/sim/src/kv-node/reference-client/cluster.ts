@@ -165,12 +165,12 @@ export class Cluster {
   async inRegion<Answer extends { readonly regionError: errorpb.RegionError | null }>(
     key: Uint8Array,
     before: boolean,
-    ask: (context: Draft<kvrpcpb.Context>) => Promise<Answer>,
+    ask: (context: Draft<kvrpcpb.Context>, region: Region) => Promise<Answer>,
   ): Promise<{ readonly region: Region; readonly answer: Answer }> {
     for (let tries = 0; ; tries += 1) {
       if (tries > 0) await this.#pause(tries);
       const region = await this.region(key, before);
-      const answer = await this.#attempt(() => ask(region.context), tries);
+      const answer = await this.#attempt(() => ask(region.context, region), tries);
       if (answer?.regionError === null) return { region, answer };
       if (answer !== null) this.#learn(answer.regionError, tries);
     }
@@ -222,6 +222,13 @@ export class Cluster {
     const key = decodeRegionKey(this.#options.coding, boundary);
     if (!key.ok) throw new Error("a region boundary is not a valid encoded key");
     return key.value;
+  }
+
+  /** Returns the end key for a scan of one region. It is empty if the scan continues beyond it. */
+  scanEnd(region: Region, endKey: Uint8Array, reverse: boolean): Uint8Array {
+    const bound = reverse ? region.startKey : region.endKey;
+    const order = bound.length === 0 ? 0 : Buffer.compare(endKey, this.userKey(bound));
+    return (reverse ? order < 0 : order > 0) ? Buffer.alloc(0) : endKey;
   }
 
   /** Returns null if there was no response and attempts remain. */

@@ -72,15 +72,14 @@ export class View {
     from: Uint8Array,
     request: Parameters<Cluster["tikv"]["KvScan"]>[0],
   ): Promise<[Region, readonly Pair[]]> {
-    const { region, answer } = await this.#cluster.inRegion(
-      from,
-      request.reverse === true,
-      (context) =>
-        this.#cluster.tikv.KvScan({
-          ...request,
-          context: this.#context(context),
-          version: this.readTs,
-        }),
+    const { endKey = noKey, reverse = false } = request;
+    const { region, answer } = await this.#cluster.inRegion(from, reverse, (context, region) =>
+      this.#cluster.tikv.KvScan({
+        ...request,
+        endKey: this.#cluster.scanEnd(region, endKey, reverse),
+        context: this.#context(context),
+        version: this.readTs,
+      }),
     );
     return [region, answer.pairs];
   }
