@@ -5,9 +5,12 @@ import type { Message } from "./codec.ts";
 /** A message as its bytes. A codec from `orEncoded` accepts it in place of the message's fields. */
 export class Encoded {
   readonly chunks: readonly Buffer[];
+  /** The spare buffers that hold the chunks. If there are any, a server may send the message only once. */
+  readonly buffers: readonly Buffer[];
 
-  constructor(chunks: readonly Buffer[]) {
+  constructor(chunks: readonly Buffer[], buffers: readonly Buffer[] = []) {
     this.chunks = chunks;
+    this.buffers = buffers;
   }
 }
 
@@ -21,6 +24,7 @@ export function orEncoded<Value>(plain: Message<Value>): Message<Value> {
       value instanceof Encoded ? Buffer.concat(value.chunks) : plain.encode(value),
     write(writer, value) {
       if (!(value instanceof Encoded)) return plain.write(writer, value);
+      writer.adopt(value.buffers);
       for (let index = value.chunks.length - 1; index >= 0; index--) {
         writer.bytes(value.chunks[index] as Buffer);
       }

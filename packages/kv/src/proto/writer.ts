@@ -2,6 +2,8 @@
 // Writes protobuf primitives from the last byte to the first. A length precedes its message but is
 // known only after the message is written, so writing backwards avoids measuring or moving data.
 
+import { hasSpareSize, takeBuffer } from "./spare-buffers.ts";
+
 const bytesFirst = 256;
 
 /**
@@ -24,14 +26,19 @@ export class WireWriter {
   #bytes: Buffer = Buffer.allocUnsafe(bytesFirst);
   #start = bytesFirst;
   readonly #parts: Uint8Array[] | undefined;
+  readonly #spent: Buffer[] | undefined;
   #partsBytes = 0;
 
   /**
    * With `parts`, a message that outgrows the reused buffer is not copied into a larger one. Its parts
    * are added to that list, the last one first, and `finish` returns only its beginning.
+   *
+   * With `spent`, the message may be in spare buffers. They are added to that list, and the caller can
+   * recycle them once it has sent the message.
    */
-  constructor(parts?: Uint8Array[]) {
+  constructor(parts?: Uint8Array[], spent?: Buffer[]) {
     this.#parts = parts;
+    this.#spent = spent;
   }
 
   /** The number of bytes written so far. */
@@ -45,6 +52,11 @@ export class WireWriter {
     if (this.#bytes.length !== reusedBytes) return written;
     reused = this.#bytes;
     return Buffer.from(written);
+  }
+
+  /** Takes over spare buffers that hold only bytes of this message. */
+  adopt(buffers: readonly Buffer[]): void {
+    for (const buffer of buffers) this.#spent?.push(buffer);
   }
 
   /** Makes room at once for a long message, which would otherwise be copied at each doubling. */
@@ -142,7 +154,10 @@ export class WireWriter {
   #grow(count: number): void {
     const written = this.length;
     // Leave space for the lengths and tags that precede a long value.
-    const grown = allocate(Math.max(this.#bytes.length * 2, written + count + bytesFirst), written);
+    const bytes = Math.max(this.#bytes.length * 2, written + count + bytesFirst);
+    const spent = hasSpareSize(bytes) ? this.#spent : undefined;
+    const grown = spent === undefined ? allocate(bytes, written) : takeBuffer(bytes);
+    spent?.push(grown);
     const start = grown.length - written;
     this.#bytes.copy(grown, start, this.#start);
     if (this.#bytes.length === reusedBytes) reused = this.#bytes;

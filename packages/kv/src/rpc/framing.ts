@@ -3,11 +3,12 @@
 //
 //   message   compressed (u8) | length (u32, big-endian) | bytes
 
-import type { Readable } from "node:stream";
+import type { Readable, Writable } from "node:stream";
 import { promisify } from "node:util";
 import { gunzip, inflate } from "node:zlib";
 import { errorCode } from "@sampan/env";
 import type { Message } from "../proto/codec.ts";
+import { recycleBuffers } from "../proto/spare-buffers.ts";
 import { WireWriter } from "../proto/writer.ts";
 import { CallRefused, FieldRefused } from "./handlers.ts";
 import type { LargeRequests } from "./large-requests.ts";
@@ -28,17 +29,31 @@ const decompressors = new Map([
 ]);
 export const acceptedEncodings = ["identity", ...decompressors.keys()].join(",");
 
-/** Encodes an uncompressed message with its prefix. See `WireWriter` for `parts`. */
+/** Encodes an uncompressed message with its prefix. See `WireWriter` for `parts` and `spent`. */
 export function encodeFramed(
   message: Message<unknown>,
   value: object,
   parts?: Uint8Array[],
+  spent?: Buffer[],
 ): Buffer {
-  const writer = new WireWriter(parts);
+  const writer = new WireWriter(parts, spent);
   message.write(writer, value);
   writer.uint32BigEndian(writer.length);
   writer.varint32(0);
   return writer.finish();
+}
+
+/** Returns false if the receiver must read before more is written. Long values are not copied. */
+export function writeFramed(stream: Writable, message: Message<unknown>, value: object): boolean {
+  const parts: Uint8Array[] = [];
+  const spent: Buffer[] = [];
+  let part: Uint8Array = encodeFramed(message, value, parts, spent);
+  for (; parts.length > 0; part = parts.pop() as Uint8Array) stream.write(part);
+  if (spent.length === 0) return stream.write(part);
+  // An HTTP/2 stream calls back once the socket has the bytes. After a failure, it may still read them.
+  return stream.write(part, (error) => {
+    if (error == null && !stream.destroyed) recycleBuffers(spent);
+  });
 }
 
 type Step = IteratorResult<unknown, undefined>;

@@ -17,6 +17,7 @@ import { routes, serveRpc } from "./server.ts";
 const Echo = service("test.Echo", {
   One: unary(HealthCheckRequest, HealthCheckResponse),
   Many: stream(HealthCheckRequest, HealthCheckResponse),
+  Texts: stream(HealthCheckRequest, HealthCheckRequest),
 });
 
 type Open = (method: string, headers?: OutgoingHttpHeaders) => ClientHttp2Stream;
@@ -86,6 +87,28 @@ test("a unary call gets the status that its bytes deserve, and the connection go
   }
   const page = await outcomeOf(open("One", { "content-type": "text/plain" }).end(abc));
   assert.equal(page.headers[":status"], 415);
+});
+
+test("responses that wait for their reader keep their bytes while others are sent", async (context) => {
+  const textsOf = (letter: string) =>
+    Array.from({ length: 40 }, (_, at) => `${letter}${at % 10}`.repeat(3_000 + 2_000 * (at % 9)));
+  const open = await serve(context, {
+    async *Texts(requests) {
+      for await (const { service: letter } of requests) {
+        for (const service of textsOf(letter)) yield { service };
+      }
+    },
+  });
+  const encode = (service: string) => encodeFramed(HealthCheckRequest, { service });
+  const ask = (letter: string) => open("Texts").end(encode(letter));
+  const check = async (letter: string, call: ClientHttp2Stream) => {
+    const { body } = await outcomeOf(call);
+    assert.ok(body.equals(Buffer.concat(textsOf(letter).map(encode))), letter);
+  };
+  const unread = ask("a");
+  await once(unread, "response");
+  await Promise.all([..."bcd"].map((letter) => check(letter, ask(letter))));
+  await check("a", unread);
 });
 
 test("a status message may have any characters", async (context) => {

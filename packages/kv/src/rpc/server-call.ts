@@ -5,7 +5,7 @@ import { setMaxListeners } from "node:events";
 import type { IncomingHttpHeaders, ServerHttp2Stream } from "node:http2";
 import type { Env, Timer } from "@sampan/env";
 import { drained } from "./drained.ts";
-import { acceptedEncodings, encodeFramed, IncomingMessages } from "./framing.ts";
+import { acceptedEncodings, IncomingMessages, writeFramed } from "./framing.ts";
 import { type Call, CallRefused, FieldRefused, type Outbox, statusCodes } from "./handlers.ts";
 import type { Route } from "./routes.ts";
 
@@ -153,12 +153,8 @@ class ServerCall implements Outbox {
     const stream = this.#stream;
     if (!isOpen(stream)) this.#end(null);
     if (this.#isOver) return false;
-    const parts: Uint8Array[] = [];
-    const first = encodeFramed(this.#route.response, response, parts);
     if (!stream.headersSent) stream.respond(responseHeaders, { waitForTrailers: true });
-    let hasRoom = stream.write(first);
-    while (parts.length > 0) hasRoom = stream.write(parts.pop() as Uint8Array);
-    return hasRoom;
+    return writeFramed(stream, this.#route.response, response);
   }
 
   /** The status is null if the client has gone. */
