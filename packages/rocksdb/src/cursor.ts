@@ -17,6 +17,11 @@ const markKey = 2;
 const longValue = 0x8000_0000;
 const rowsAheadMin = 64;
 
+export interface RowPage {
+  readonly bytes: Buffer;
+  readonly entries: number;
+}
+
 /** Rows as Latin-1 strings, in three parallel arrays. */
 export interface Latin1Rows {
   readonly keys: string[];
@@ -147,6 +152,20 @@ export class Cursor {
     return more.then((isRow) => isRow && this.#appendLatin1(rows));
   }
 
+  /**
+   * Returns the next rows, between one and `rowsMax`, in the format of native/cursor.h, or null at the end.
+   * The following call overwrites them. A cursor that is read this way must not be read with `next`.
+   */
+  nextPage(rowsMax: number): RowPage | null | Promise<RowPage | null> {
+    if (this.#state === "ended") return null;
+    this.#checkOpen();
+    this.#rowsWanted = rowsMax;
+    this.#filling = fillingFor(rowsMax);
+    const more = this.#fill();
+    if (typeof more === "boolean") return more ? this.#takePage() : null;
+    return more.then((isRow) => (isRow ? this.#takePage() : null));
+  }
+
   /** Like `nextLatin1`, but appends the joined keys of a cursor that was aimed with `joining`. */
   nextJoined(joined: JoinedKeys): boolean | Promise<boolean> {
     if (this.#state === "ended") return false;
@@ -273,6 +292,12 @@ export class Cursor {
     this.#valueEnd = this.#valueStart + (this.#isLong ? length - longValue : length);
     this.#next = (this.#valueEnd + 3) & ~3;
     return true;
+  }
+
+  #takePage(): RowPage {
+    let entries = 1;
+    for (; this.#next < this.#filled; entries++) this.#step();
+    return { bytes: this.#page.buffer.subarray(0, this.#filled), entries };
   }
 
   /** Appends the current row and the rest of its page. */

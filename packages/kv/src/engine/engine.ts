@@ -319,6 +319,11 @@ export interface EngineIterator {
    * direction.
    */
   seek(key: Uint8Array): void;
+  /**
+   * Returns between one and `rowsMax` entries, which the following call overwrites, or null at the end.
+   * It cannot be combined with `next`. Use `nextPage` (row-page.ts), which suits any iterator.
+   */
+  nextPage?(rowsMax: number): Maybe<RowPage | null>;
   readonly key: Buffer;
   readonly value: Buffer;
   close(): void;

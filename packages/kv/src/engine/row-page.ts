@@ -1,11 +1,14 @@
 // Writes and reads the entries of a `RowPage`.
 // hot path
 
-import type { RowPage } from "./engine.ts";
+import type { EngineIterator, Maybe, RowPage } from "./engine.ts";
+import { runSteps, type Steps, wait } from "./maybe.ts";
 
 const headerBytes = 8;
 const endOfRange = 0xffff_ffff;
 const bytesFirst = 2048;
+/** A page that is filled row by row ends with the row that reaches this size. */
+const filledBytesMax = 64 * 1024;
 
 export class PageWriter {
   #bytes: Buffer = Buffer.allocUnsafe(bytesFirst);
@@ -87,6 +90,19 @@ export class PageReader {
   get value(): Buffer {
     return this.#bytes.subarray(this.valueStart, this.valueEnd);
   }
+}
+
+/** See `EngineIterator.nextPage`. */
+export function nextPage(rows: EngineIterator, rowsMax: number): Maybe<RowPage | null> {
+  return rows.nextPage ? rows.nextPage(rowsMax) : runSteps(fillPage(rows, rowsMax));
+}
+
+function* fillPage(rows: EngineIterator, rowsMax: number): Steps<RowPage | null> {
+  const page = new PageWriter();
+  while (page.entries < rowsMax && page.length < filledBytesMax && (yield* wait(rows.next()))) {
+    page.add(rows.key, rows.value);
+  }
+  return page.entries === 0 ? null : { bytes: page.finish(), entries: page.entries };
 }
 
 /** Returns what the row takes in a page. */

@@ -17,6 +17,7 @@ test("pairs that are encoded from pages, rows and errors have the bytes of the c
     const random = createSimulatedRandom(seed, "pairs");
     const someBytes = () => Buffer.alloc(lengths[random.int(lengths.length)] ?? 0, random.uuid());
     const hasCommitTs = seed % 2 === 0;
+    const prefixBytes = seed % 3 === 0 ? 1 : 0;
     const writer = new PairsWriter();
     const pairs: Draft<KvPair>[] = [];
     for (let part = 0; part < 3; part++) {
@@ -25,11 +26,13 @@ test("pairs that are encoded from pages, rows and errors have the bytes of the c
       for (let count = random.int(12); count > 0; count--) {
         const [key, value] = [someBytes(), someBytes()];
         const commitTs = hasCommitTs ? (timestamps[random.int(timestamps.length)] ?? 0n) : 0n;
-        page.add(key, hasCommitTs ? Buffer.concat([value, encodeTimestamp(commitTs)]) : value);
+        const stored = Buffer.concat([Buffer.alloc(prefixBytes, "z"), key]);
+        page.add(stored, hasCommitTs ? Buffer.concat([value, encodeTimestamp(commitTs)]) : value);
         if (random.int(3) === 0) page.endRange();
         if (pairs.length < rowsMax) pairs.push({ key, value, commitTs });
       }
-      writer.addPage({ bytes: page.finish(), entries: page.entries }, rowsMax, hasCommitTs);
+      const layout = { prefixBytes, hasCommitTs };
+      writer.addPage({ bytes: page.finish(), entries: page.entries }, rowsMax, layout);
       const [key, value, error] = [someBytes(), someBytes(), { abort: `error ${part}` }];
       writer.add(key, value);
       writer.addError(error);

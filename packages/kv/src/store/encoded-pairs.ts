@@ -9,7 +9,8 @@ import { PageReader } from "../engine/row-page.ts";
 import type { Draft } from "../proto/codec.ts";
 import { Encoded } from "../proto/encoded.ts";
 import { type KeyError, KvPair, ScanResponse } from "../proto/kvrpcpb.ts";
-import type { ResponseLimits } from "./response-limits.ts";
+import { hasSpareSize, takeBuffer } from "../proto/spare-buffers.ts";
+import { isWithinLimits, type ResponseLimits } from "./response-limits.ts";
 
 const pairTag = 0x12;
 const keyTag = 0x12;
@@ -23,14 +24,22 @@ const chunkBytesFirst = 2048;
 const chunkBytesMax = 256 * 1024;
 const noBytes = Buffer.alloc(0);
 
+/** What the rows of a page have besides the client's key and value. */
+export interface PageLayout {
+  /** The bytes before each key. */
+  readonly prefixBytes: number;
+  /** As in `VisibleRead`. */
+  readonly hasCommitTs: boolean;
+}
+
 /** A response that has only pairs. A caller in the same process can read them as usual. */
 export class EncodedPairs extends Encoded {
   readonly rows: number;
   /** The total size of the keys and values. */
   readonly rowBytes: number;
 
-  constructor(chunks: readonly Buffer[], rows: number, rowBytes: number) {
-    super(chunks);
+  constructor(chunks: Buffer[], buffers: Buffer[], rows: number, rowBytes: number) {
+    super(chunks, buffers);
     this.rows = rows;
     this.rowBytes = rowBytes;
   }
@@ -48,16 +57,17 @@ export class EncodedPairs extends Encoded {
 
 export class PairsWriter {
   readonly #chunks: Buffer[] = [];
+  readonly #buffers: Buffer[] = [];
   #chunk: Buffer = noBytes;
   #at = 0;
+  /** The size of `#chunks`. */
+  #endedBytes = 0;
   #rowBytes = 0;
   /** A pair with an error counts too. */
   rows = 0;
 
-  fits({ rowsMax, bytesMax, mayHold }: ResponseLimits): boolean {
-    return (
-      this.rows <= rowsMax && this.#rowBytes <= bytesMax && mayHold?.(this.#rowBytes) !== false
-    );
+  fits(limits: ResponseLimits): boolean {
+    return isWithinLimits(this.#endedBytes + this.#at, limits);
   }
 
   add(key: Uint8Array, value: Uint8Array): void {
@@ -74,9 +84,10 @@ export class PairsWriter {
     this.rows += 1;
   }
 
-  /** Adds the page's rows until there are `rowsMax` in all. `hasCommitTs` is as in `VisibleRead`. */
-  addPage({ bytes, entries }: RowPage, rowsMax: number, hasCommitTs: boolean): void {
+  /** Adds the page's rows until there are `rowsMax` in all. */
+  addPage({ bytes, entries }: RowPage, rowsMax: number, layout: PageLayout): void {
     if (entries === 0) return;
+    const { prefixBytes, hasCommitTs } = layout;
     // Moving bytes within one buffer needs no view. So the page is first copied to where the output
     // cannot overtake it.
     const growth = entries * growthBytesMax;
@@ -86,7 +97,8 @@ export class PairsWriter {
     chunk.set(bytes, from);
     for (const row = new PageReader(bytes); this.rows < rowsMax && row.next(); ) {
       if (row.isEndOfRange) continue;
-      const { keyStart, valueStart } = row;
+      const { valueStart } = row;
+      const keyStart = row.keyStart + prefixBytes;
       const valueEnd = hasCommitTs ? row.valueEnd - timestampBytes : row.valueEnd;
       const high = hasCommitTs ? bytes.readUInt32BE(valueEnd) : 0;
       const low = hasCommitTs ? bytes.readUInt32BE(valueEnd + 4) : 0;
@@ -101,7 +113,7 @@ export class PairsWriter {
 
   finish(): EncodedPairs {
     this.#endChunk();
-    return new EncodedPairs(this.#chunks, this.rows, this.#rowBytes);
+    return new EncodedPairs(this.#chunks, this.#buffers, this.rows, this.#rowBytes);
   }
 
   #beginPair(keyBytes: number, valueBytes: number, otherBytes: number): void {
@@ -143,11 +155,16 @@ export class PairsWriter {
     if (this.#at + bytes <= this.#chunk.length) return;
     const next = Math.min(Math.max(2 * this.#chunk.length, chunkBytesFirst), chunkBytesMax);
     this.#endChunk();
-    this.#chunk = Buffer.allocUnsafe(Math.max(bytes, next));
+    const size = Math.max(bytes, next);
+    if (hasSpareSize(size)) {
+      this.#chunk = takeBuffer(size);
+      this.#buffers.push(this.#chunk);
+    } else this.#chunk = Buffer.allocUnsafe(size);
     this.#at = 0;
   }
 
   #endChunk(): void {
+    this.#endedBytes += this.#at;
     if (this.#at > 0) this.#chunks.push(this.#chunk.subarray(0, this.#at));
   }
 }

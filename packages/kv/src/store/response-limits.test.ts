@@ -2,12 +2,14 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { createWriteBatch } from "../engine/write-batch.ts";
 import { type KvPair, Op } from "../proto/kvrpcpb.ts";
 import { call, contextOf, type StoreWorld, withStore } from "./testing/store-world.ts";
 
 const all = 2 ** 32 - 1;
-const responseLimits = { rowsMax: 4, bytesMax: 100 };
-const tooLarge = /^the response is too large: the limit is 4 keys and 100 bytes/;
+/** Four pairs of a letter and a digit take this much in a response. */
+const responseLimits = { bytesMax: 32 };
+const tooLarge = /^the response is too large: the limit is 32 bytes/;
 
 function contextIn({ regions }: StoreWorld) {
   const [region] = regions();
@@ -50,14 +52,49 @@ test("transactional scans and lock scans accept the largest limit", () =>
     }
   }));
 
-test("a transactional scan that finds too many keys fails instead of returning a short page", () =>
+test("only its size limits a response, not the number of its keys", async () => {
+  const count = 2 ** 18 + 1;
+  const keys = Array.from({ length: count }, (_, at) => Buffer.from(`${1e6 + at}`));
+  await withStore({}, async (world) => {
+    const context = contextIn(world);
+    const batch = createWriteBatch();
+    // The store learns of its kind of keys from a request.
+    await call(world.store, "RawPut", { context, key: keys[0], value: Buffer.from("1") });
+    for (const key of keys) batch.put("default", Buffer.from(`z${key}`), Buffer.from("1"));
+    await world.engine.write(batch, { sync: false });
+    const { kvs } = await call(world.store, "RawScan", { context, limit: all, keyOnly: true });
+    assert.deepEqual([kvs.length, kvs.at(-1)?.key], [count, keys.at(-1)]);
+  });
+});
+
+test("a lock scan returns each lock once from several batches, up to the size of a response", () =>
+  withStore({ responseLimits: { bytesMax: 100_000 } }, async (world) => {
+    const context = contextIn(world);
+    const lock = async (keys: readonly string[]) => {
+      const mutations = keys.map((key) => ({ op: Op.lock, key: Buffer.from(key) }));
+      const request = { context, startVersion: 10n, primaryLock: mutations[0]?.key, mutations };
+      assert.deepEqual((await call(world.store, "KvPrewrite", request)).errors, []);
+    };
+    const scan = (limit: number) =>
+      call(world.store, "KvScanLock", { context, maxVersion: 20n, limit });
+    const keys = Array.from({ length: 2500 }, (_, at) => `${1000 + at}`);
+    await lock(keys);
+    for (const limit of [0, all, 1024, 1025, 2048]) {
+      const { locks } = await scan(limit);
+      assert.equal(lettersOf(locks), keys.slice(0, limit || all).join(""), `limit ${limit}`);
+    }
+    await lock([..."abcdefghij"].map((letter) => letter.repeat(4000)));
+    assert.match((await scan(0)).error?.abort ?? "", /too large: the limit is 100000 bytes/);
+  }));
+
+test("a transactional scan that finds too much fails instead of returning a short page", () =>
   withStore({ responseLimits }, async (world) => {
     await (await prewrite(world, "abcdef"))();
     const scan = (more: object) =>
       call(world.store, "KvScan", { context: contextIn(world), version: 20n, limit: all, ...more });
     assert.equal(lettersOf((await scan({ limit: 4 })).pairs), "abcd");
     assert.equal(lettersOf((await scan({ startKey: Buffer.from("c") })).pairs), "cdef");
-    for (const more of [{}, { limit: 5 }, { reverse: true }, { keyOnly: true }]) {
+    for (const more of [{}, { limit: 5 }, { reverse: true }]) {
       const { error, pairs } = await scan(more);
       assert.match(error?.abort ?? "", tooLarge);
       assert.deepEqual(

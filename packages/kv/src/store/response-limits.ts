@@ -3,8 +3,7 @@
 // is shorter than their limit for the end of the region, and would skip the rest.
 
 export interface ResponseLimits {
-  readonly rowsMax: number;
-  /** The total size of the keys and values. */
+  /** The size of the encoded response. It does not limit the number of rows in any other way. */
   readonly bytesMax: number;
   /** The same for a raw batch get or a pessimistic lock, which only the store's memory limits. */
   readonly valuesBytesMax?: number;
@@ -12,10 +11,7 @@ export interface ResponseLimits {
   readonly mayHold?: ((bytes: number) => boolean) | undefined;
 }
 
-export const responseLimitsDefault: ResponseLimits = {
-  rowsMax: 2 ** 18,
-  bytesMax: 256 * 1024 * 1024,
-};
+export const responseLimitsDefault: ResponseLimits = { bytesMax: 256 * 1024 * 1024 };
 
 export function withinMemory(limits: ResponseLimits, memoryBytes: number): ResponseLimits {
   return {
@@ -25,7 +21,11 @@ export function withinMemory(limits: ResponseLimits, memoryBytes: number): Respo
   };
 }
 
-export function tooLargeReason({ rowsMax, bytesMax }: ResponseLimits): string {
-  const limit = `the limit is ${rowsMax} keys and ${bytesMax} bytes from one region`;
+export function isWithinLimits(bytes: number, { bytesMax, mayHold }: ResponseLimits): boolean {
+  return bytes <= bytesMax && mayHold?.(bytes) !== false;
+}
+
+export function tooLargeReason({ bytesMax }: ResponseLimits): string {
+  const limit = `the limit is ${bytesMax} bytes from one region`;
   return `the response is too large: ${limit}; request fewer keys`;
 }

@@ -237,7 +237,7 @@ export async function createStore(
   const keys = await openKeys(env, shared, record);
   const { admission, changes, keyMode, kind, mixed } = keys;
   const timeSync = await openTimeSync(env.clock, parts, record);
-  const rows = new RawRows(timeSync.time, engine, apiVersion);
+  const rows = new RawRows(env.clock, timeSync.time, engine, apiVersion);
   const raw = createRaw({ admission, backend, mixed, regions, rows }, apiVersion, readLimits);
   const scheduler = new TxnScheduler(env, {
     ...backend,

@@ -1,6 +1,7 @@
 // Conformance cases for iterators.
 
 import assert from "node:assert/strict";
+import { nextPage, PageReader } from "../row-page.ts";
 import { createWriteBatch } from "../write-batch.ts";
 import { bytes, type EngineCase, everything, put, rows } from "./engine-case.ts";
 
@@ -107,6 +108,30 @@ export const iteratorCases: readonly EngineCase[] = [
       const expected = entries.map(([key, value]) => `${key}=${value}`);
       assert.deepEqual(await rows(engine, "default"), expected);
       assert.deepEqual(await rows(engine, "default", { reverse: true }), expected.reverse());
+    },
+  },
+  {
+    sentence: "pages have all rows in order, and at most as many as were asked for",
+    run: async ({ engine }) => {
+      const sizes = [0, 1, 100, 300_000, 5, 0, 70_000, 2, 3];
+      await put(engine, Object.fromEntries(sizes.map((size, at) => [at, "v".repeat(size)])));
+      for (const rowsMax of [1, 2, 5, 2 ** 32 - 1]) {
+        for (const reverse of [false, true]) {
+          const iterator = engine.iterate("default", { ...everything, reverse });
+          const seen: string[] = [];
+          for (let page = await nextPage(iterator, rowsMax); page !== null; ) {
+            const before = seen.length;
+            for (const row = new PageReader(page.bytes); row.next(); ) {
+              seen.push(`${row.key}=${row.value}`);
+            }
+            assert.equal(page.entries, seen.length - before);
+            assert.ok(page.entries >= 1 && page.entries <= rowsMax);
+            page = await nextPage(iterator, rowsMax);
+          }
+          iterator.close();
+          assert.deepEqual(seen, await rows(engine, "default", { reverse }));
+        }
+      }
     },
   },
   {

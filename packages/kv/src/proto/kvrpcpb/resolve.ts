@@ -1,5 +1,6 @@
 // Requests that check a transaction's status and resolve its locks.
 
+import { orEncoded } from "../encoded.ts";
 import * as errorpb from "../errorpb.ts";
 import {
   bool,
@@ -112,9 +113,8 @@ const scanLockResponse = {
   locks: many(3, LockInfo),
 };
 export interface ScanLockResponse extends Values<typeof scanLockResponse> {}
-export const ScanLockResponse = message<ScanLockResponse>(
-  "kvrpcpb.ScanLockResponse",
-  scanLockResponse,
+export const ScanLockResponse = orEncoded(
+  message<ScanLockResponse>("kvrpcpb.ScanLockResponse", scanLockResponse),
 );
 
 const resolveLockRequest = {

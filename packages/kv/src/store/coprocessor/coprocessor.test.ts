@@ -150,7 +150,7 @@ for (const [where, options] of setups) {
   });
 
   test(`many large queries ${where} run side by side, within the limit of a response`, async (t) => {
-    const responseLimits = { rowsMax: 1, bytesMax: 2500 };
+    const responseLimits = { bytesMax: 2500 };
     const { query, write } = await openTableStore(t, { ...options, responseLimits });
     await write(10n, rows(300));
     const counts = Array.from({ length: 12 }, (_, index) => 220 + index);

@@ -1,6 +1,6 @@
 // Raw keys and values in the engine. A key is stored as `z` plus its region key, without versions.
 
-import { assert } from "@sampan/env";
+import { assert, type Clock } from "@sampan/env";
 import {
   type ApiVersion,
   decodeRegionKey,
@@ -8,15 +8,33 @@ import {
   type KeyCoding,
   keyCoding,
 } from "../../core/index.ts";
-import type { EngineReader, EngineRow, Family, Maybe, WriteBatch } from "../../engine/engine.ts";
+import type {
+  EngineIterator,
+  EngineReader,
+  EngineRow,
+  Family,
+  Maybe,
+  RowPage,
+  WriteBatch,
+} from "../../engine/engine.ts";
+import { type Steps, wait } from "../../engine/maybe.ts";
+import { nextPage, PageReader } from "../../engine/row-page.ts";
 import type { ClusterTime } from "../../timestamps/cluster-time.ts";
+import type { PageLayout, PairsWriter } from "../encoded-pairs.ts";
 import type { KeyRange } from "../regions/region-guard.ts";
+import type { ResponseLimits } from "../response-limits.ts";
 import { decodeRawValue, encodeRawValue, expiryMax, type RawValue } from "./raw-value.ts";
 
 const prefix = 0x7a;
 const dataEnd = Buffer.of(prefix + 1);
 /** A batch get reads its keys in steps, which it sizes by the values that it has seen. */
 const lookup = { keysFirst: 16, keysMax: 256, bytes: 256 * 1024 };
+/** A scan lets other work run after this many pages, each of which takes about a millisecond at most. */
+const pagesPerTurn = 4;
+const rowsPerVisitedPage = 1024;
+/** In API V1, a stored row is the client's pair, apart from the prefix. */
+const v1Rows: PageLayout = { prefixBytes: 1, hasCommitTs: false };
+const noBytes = Buffer.alloc(0);
 
 export interface RawScan {
   readonly range: KeyRange;
@@ -30,12 +48,14 @@ export interface RawEntry extends RawValue {
 }
 
 export class RawRows {
+  readonly #clock: Clock;
   readonly #time: ClusterTime;
   readonly #engine: EngineReader;
   readonly #version: ApiVersion;
   readonly #coding: KeyCoding;
 
-  constructor(time: ClusterTime, engine: EngineReader, version: ApiVersion) {
+  constructor(clock: Clock, time: ClusterTime, engine: EngineReader, version: ApiVersion) {
+    this.#clock = clock;
     this.#time = time;
     this.#engine = engine;
     this.#version = version;
@@ -77,27 +97,71 @@ export class RawRows {
   /** Calls `visit` with each unexpired row, until it returns false. It must copy what it keeps. */
   async scan(
     family: Family,
-    { range, reverse, keyOnly }: RawScan,
+    scan: RawScan,
     visit: (key: Uint8Array, value: Uint8Array, stored: EngineRow) => Maybe<boolean>,
   ): Promise<void> {
-    const rows = this.#engine.iterate(family, {
-      ...this.bounds(range),
-      reverse,
-      snapshot: null,
-      // The expiry is stored in the value, so only V1 can skip values.
-      keysOnly: keyOnly && this.#version === "v1",
-    });
+    const rows = this.#iterate(family, scan);
     try {
-      for (;;) {
-        const next = rows.next();
-        if (!(next instanceof Promise ? await next : next)) return;
-        const row = this.#alive(rows.value);
-        const goesOn = row === null || visit(this.#userKey(rows.key), row.value, rows);
-        if (!(goesOn instanceof Promise ? await goesOn : goesOn)) return;
+      for (let pages = 0; ; pages++) {
+        const page = await this.#nextPage(rows, rowsPerVisitedPage, pages);
+        if (page === null) return;
+        for (const stored = new PageReader(page.bytes); stored.next(); ) {
+          const row = this.#alive(stored.value);
+          const goesOn = row === null || visit(this.#userKey(stored.key), row.value, stored);
+          if (!(goesOn instanceof Promise ? await goesOn : goesOn)) return;
+        }
       }
     } finally {
       rows.close();
     }
+  }
+
+  /** Adds up to `limit` unexpired rows to `found`. Returns false once they exceed the limits. */
+  *encode(
+    family: Family,
+    scan: RawScan & { readonly limit: number },
+    found: PairsWriter,
+    limits: ResponseLimits,
+  ): Steps<boolean> {
+    const rowsMax = found.rows + scan.limit;
+    const rows = this.#iterate(family, scan);
+    try {
+      for (let pages = 0, expired = 0; found.rows < rowsMax; pages++) {
+        // The pages grow with the expired rows, so that a small limit does not pass those one by one.
+        const wanted = Math.max(rowsMax - found.rows, expired);
+        const page = yield* wait(this.#nextPage(rows, wanted, pages));
+        if (page === null) break;
+        if (this.#version === "v1") found.addPage(page, rowsMax, v1Rows);
+        else expired += this.#encodeAlive(page, found, rowsMax, scan.keyOnly);
+        if (!found.fits(limits)) return false;
+      }
+      return true;
+    } finally {
+      rows.close();
+    }
+  }
+
+  /** Returns the number of expired rows. */
+  #encodeAlive(page: RowPage, found: PairsWriter, rowsMax: number, keyOnly: boolean): number {
+    let expired = 0;
+    for (const stored = new PageReader(page.bytes); found.rows < rowsMax && stored.next(); ) {
+      const row = this.#alive(stored.value);
+      if (row === null) expired += 1;
+      else found.add(this.#userKey(stored.key), keyOnly ? noBytes : row.value);
+    }
+    return expired;
+  }
+
+  #nextPage(rows: EngineIterator, rowsMax: number, pagesRead: number): Maybe<RowPage | null> {
+    if (pagesRead === 0 || pagesRead % pagesPerTurn !== 0) return nextPage(rows, rowsMax);
+    return this.#clock.sleep(0).then(() => nextPage(rows, rowsMax));
+  }
+
+  #iterate(family: Family, { range, reverse, keyOnly }: RawScan): EngineIterator {
+    const { lower, upper } = this.bounds(range);
+    // The expiry is stored in the value, so only V1 can skip values.
+    const keysOnly = keyOnly && this.#version === "v1";
+    return this.#engine.iterate(family, { lower, upper, reverse, snapshot: null, keysOnly });
   }
 
   /** A `ttlSeconds` of 0 means that the value never expires. */

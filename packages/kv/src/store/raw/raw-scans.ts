@@ -1,5 +1,7 @@
 // The raw scan commands: a scan of one range, and a batch scan of several.
 
+import type { Maybe } from "../../engine/engine.ts";
+import { andThen, runSteps } from "../../engine/maybe.ts";
 import type { Draft } from "../../proto/codec.ts";
 import type { RawScanRequest, RawScanResponse } from "../../proto/kvrpcpb.ts";
 import type { Call } from "../../rpc/handlers.ts";
@@ -18,32 +20,32 @@ const noBytes = Buffer.alloc(0);
 export function createRawScans(rows: RawRows, requests: RawRequests, storeLimits: ResponseLimits) {
   /** Adds the rows of one range to `found`. Returns null, or the response if the scan fails. */
   function scanInto(found: PairsWriter, request: RawScanRequest, { mayHold }: Call) {
-    const limits = { ...storeLimits, mayHold };
+    const limits = { bytesMax: storeLimits.bytesMax, mayHold };
     const { reverse, keyOnly, limit } = request;
     return requests.onRange<Response | null>(
       request,
       { range: scanRange(request), from: noBytes },
       (reason) => refusePairs(request, reason),
-      async (family, range, region) => {
+      (family, range, region) => {
         const outside = checkScanStart(region, request);
         if (outside === "unbounded") return refusePairs(request, unboundedReason);
         const misplaced = outside && requests.misplaced(request, [outside]);
         if (misplaced !== null) return misplaced;
         if (limit === 0) return null;
-        const lengthMax = found.rows + limit;
-        await rows.scan(family, { range, reverse, keyOnly }, (key, value) => {
-          found.add(key, keyOnly ? noBytes : value);
-          return found.rows < lengthMax && found.fits(limits);
-        });
-        return found.fits(limits) ? null : refusePairs(request, tooLargeReason(limits));
+        const fits = runSteps(
+          rows.encode(family, { range, reverse, keyOnly, limit }, found, limits),
+        );
+        return andThen(fits, (isSmall) =>
+          isSmall ? null : refusePairs(request, tooLargeReason(limits)),
+        );
       },
     );
   }
 
   return {
-    async rawScan(request, call): Promise<Response> {
+    rawScan(request, call): Maybe<Response> {
       const found = new PairsWriter();
-      return (await scanInto(found, request, call)) ?? found.finish();
+      return andThen(scanInto(found, request, call), (failure) => failure ?? found.finish());
     },
 
     /** As in TiKV, a range without an end key ends where the next range starts. */

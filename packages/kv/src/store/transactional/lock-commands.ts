@@ -9,11 +9,19 @@ import {
   type Timestamp,
 } from "../../core/index.ts";
 import type { Draft } from "../../proto/codec.ts";
+import { Encoded } from "../../proto/encoded.ts";
 import type { RegionError } from "../../proto/errorpb.ts";
-import type { Context, LockInfo, ScanLockRequest, ScanLockResponse } from "../../proto/kvrpcpb.ts";
+import {
+  type Context,
+  type LockInfo,
+  type ScanLockRequest,
+  ScanLockResponse,
+} from "../../proto/kvrpcpb.ts";
 import { checkLeaderAfter, clipRange } from "../regions/region-guard.ts";
+import { isWithinLimits, tooLargeReason } from "../response-limits.ts";
 import { lockInfo } from "./key-errors.ts";
 import type { KeyLock } from "./read-times.ts";
+import { keyAfter } from "./snapshot-reader.ts";
 import { keyOf } from "./sorted-names.ts";
 import { walkStoredLocks } from "./stored-locks.ts";
 import type { TxnCommand, TxnScheduler } from "./txn-scheduler.ts";
@@ -21,8 +29,8 @@ import { decideAll } from "./write-commands.ts";
 
 /** The number of locks that are resolved in one batch. */
 const locksPerBatch = 256;
-/** Limit per response. A request with a higher limit, or none, fails if more locks match. */
-const locksMax = 65_536;
+/** The number of locks that a scan holds as objects. */
+const locksPerScan = 1024;
 
 const noKey = Buffer.alloc(0);
 
@@ -49,7 +57,7 @@ export const resolveLocks: TxnCommand<"resolveLock"> = async (scheduler, request
   return (await resolveRegionLocks(scheduler, { context, isOne }, settleFound)) ?? {};
 };
 
-export const scanLock: TxnCommand<"scanLock"> = async (scheduler, request) => {
+export const scanLock: TxnCommand<"scanLock"> = async (scheduler, request, { mayHold }) => {
   const { context, startKey, endKey, maxVersion, limit } = request;
   const region = scheduler.regions.range(context, "transactional", startKey);
   if (!("start" in region)) return { regionError: region };
@@ -60,15 +68,36 @@ export const scanLock: TxnCommand<"scanLock"> = async (scheduler, request) => {
     ready === null ? null : await checkLeaderAfter(scheduler.regions, context, ready);
   if (regionError !== null) return { regionError };
   const isOne = ({ lock }: KeyLock) => lock.startTs <= maxVersion;
-  const isBounded = limit > 0 && limit <= locksMax;
-  const found = await nextLocks(scheduler, range, {
-    limit: isBounded ? limit : locksMax + 1,
-    isOne,
-  });
-  if (found.length > locksMax)
-    return { error: { abort: `the lock scan found more than ${locksMax} locks; set a limit` } };
-  return { locks: found.map(({ key, lock }): Draft<LockInfo> => lockInfo(key, lock)) };
+  const limits = { bytesMax: scheduler.limits.bytesMax, mayHold };
+  // Each batch is encoded at once, because a lock takes far more memory as an object.
+  const chunks: Buffer[] = [];
+  let left = limit > 0 ? limit : Number.POSITIVE_INFINITY;
+  for (let { start } = range, bytes = 0; ; ) {
+    const batch = { limit: Math.min(left, locksPerScan), isOne };
+    const found = await nextLocks(scheduler, { ...range, start }, batch);
+    const chunk = ScanLockResponse.encode({
+      locks: found.map(({ key, lock }) => lockInfo(key, lock)),
+    });
+    chunks.push(chunk);
+    bytes += chunk.length;
+    if (!isWithinLimits(bytes, limits)) return { error: { abort: tooLargeReason(limits) } };
+    left -= found.length;
+    const last = found.at(-1);
+    if (last === undefined || found.length < locksPerScan || left === 0) break;
+    start = keyAfter(last.key);
+    await scheduler.env.clock.sleep(0);
+  }
+  return new EncodedLocks(chunks);
 };
+
+/** A response that has only locks. A caller in the same process can read them as usual. */
+class EncodedLocks extends Encoded {
+  get locks(): readonly LockInfo[] {
+    const response = ScanLockResponse.decode(Buffer.concat(this.chunks));
+    assert(response.ok, "the encoded locks are malformed");
+    return response.value.locks;
+  }
+}
 
 /** Returns the first old lock from the key on, in any of the store's replicas. It wakes no region. */
 export async function findLock(

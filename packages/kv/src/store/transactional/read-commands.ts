@@ -106,8 +106,7 @@ export const batchGet: TxnCommand<"batchGet"> = (scheduler, request, { mayHold }
   const { context, keys, needCommitTs: withCommitTs, version: readTs } = request;
   const regionError = scheduler.regions.check(context, "transactional", keys);
   if (regionError !== null) return { regionError };
-  // Only a scan is limited in rows: the request has bounded the number of keys.
-  const limits = { rowsMax: keys.length, bytesMax: scheduler.limits.bytesMax, mayHold };
+  const limits = { bytesMax: scheduler.limits.bytesMax, mayHold };
   // Each key also takes the entry that ends a range.
   const page = { limit: keys.length, entriesPerRow: 2, withCommitTs };
   const respond = (reader: SnapshotReader) =>
@@ -123,10 +122,8 @@ export const batchGet: TxnCommand<"batchGet"> = (scheduler, request, { mayHold }
 };
 
 export const scan: TxnCommand<"scan"> = (scheduler, request, { mayHold }) => {
-  const limits = { ...scheduler.limits, mayHold };
-  const { context, startKey, endKey, reverse, keyOnly: keysOnly, version: readTs } = request;
-  // One row past the limit of a response shows that the result does not fit.
-  const limit = Math.min(request.limit, limits.rowsMax + 1);
+  const limits = { bytesMax: scheduler.limits.bytesMax, mayHold };
+  const { context, startKey, endKey, limit, reverse, keyOnly: keysOnly, version: readTs } = request;
   const region = scheduler.regions.range(context, "transactional", noKey);
   if (!("start" in region)) return { regionError: region };
   const outside = checkScanStart(region, request) ?? checkScanEnd(region, request);
@@ -156,12 +153,13 @@ function* readPairs(
   limits: ResponseLimits,
 ): Steps<Draft<ScanResponse> | null> {
   const { limit, entriesPerRow, withCommitTs } = page;
+  const layout = { prefixBytes: 0, hasCommitTs: withCommitTs };
   const pairs = new PairsWriter();
   for (let batches = 0; pairs.rows < limit; batches++) {
     const entriesMax = entriesPerRow * (limit - pairs.rows);
     const batch = yield* wait(reader.next(entriesMax, batches >= foregroundBatches));
     const { follows } = batch;
-    pairs.addPage(batch, limit, withCommitTs);
+    pairs.addPage(batch, limit, layout);
     recyclePage(batch.bytes);
     if (typeof follows === "object" && pairs.rows < limit) {
       pairs.addError(keyError({ code: "locked", ...follows }));
