@@ -25,7 +25,7 @@ import { keyAfter } from "./snapshot-reader.ts";
 import { keyOf } from "./sorted-names.ts";
 import { walkStoredLocks } from "./stored-locks.ts";
 import type { TxnCommand, TxnScheduler } from "./txn-scheduler.ts";
-import { decideAll } from "./write-commands.ts";
+import { batchRollback, decideAll } from "./write-commands.ts";
 
 /** The number of locks that are resolved in one batch. */
 const locksPerBatch = 256;
@@ -34,7 +34,7 @@ const locksPerScan = 1024;
 
 const noKey = Buffer.alloc(0);
 
-export const resolveLocks: TxnCommand<"resolveLock"> = async (scheduler, request) => {
+export const resolveLocks: TxnCommand<"resolveLock"> = async (scheduler, request, call) => {
   const { context, startVersion, commitVersion, txnInfos } = request;
   const fates = new Map<Timestamp, Timestamp>(txnInfos.map(({ txn, status }) => [txn, status]));
   if (fates.size === 0) fates.set(startVersion, commitVersion);
@@ -49,6 +49,9 @@ export const resolveLocks: TxnCommand<"resolveLock"> = async (scheduler, request
     return written.value.error === null ? null : { error: written.value.error };
   };
   if (request.keys.length > 0) {
+    // As in TiKV, a named key gets a rollback record even without a lock, which stops a late prewrite.
+    if (commitVersion === 0n && txnInfos.length === 0)
+      return batchRollback(scheduler, request, call);
     return (await settle(request.keys.map((key) => ({ key, startTs: startVersion })))) ?? {};
   }
   const isOne = ({ lock }: KeyLock) => fates.has(lock.startTs);
