@@ -26,8 +26,9 @@ async function rawPut(world: StoreWorld, version?: ApiVersion): Promise<string> 
 
 async function prewrite(world: StoreWorld, version?: ApiVersion): Promise<string> {
   const context = contextIn(world, version);
-  const mutations = [{ key, value }];
-  const request = { context, mutations, primaryLock: key, startVersion, lockTtl: 3000n };
+  const primaryLock = world.apiVersion === "v2" ? Buffer.from("xa") : key;
+  const mutations = [{ key: primaryLock, value }];
+  const request = { context, mutations, primaryLock, startVersion, lockTtl: 3000n };
   const { errors } = await call(world.store, "KvPrewrite", request);
   return errors.map(({ abort }) => abort).join();
 }

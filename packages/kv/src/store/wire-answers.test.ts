@@ -93,13 +93,21 @@ test("MvccGetByStartTs finds a transaction by its lock or by its record", () =>
     assert.deepEqual([await find(10n), await find(20n), await find(21n)], ["a", "b", ""]);
   }));
 
-test("with API V2, a flush is refused unless its keys are in a keyspace", () =>
+test("with API V2, a transactional write is refused unless its keys are in a keyspace", () =>
   withStore({ apiVersion: "v2" }, async ({ store, regions }) => {
     const context = contextOf(regions()[0] ?? assert.fail(), "v2");
-    const errorOf = async (text: string) => {
-      const request = { context, mutations: [{ key: Buffer.from(text) }], generation: 1n };
-      return (await call(store, "KvFlush", { ...request, startTs: 10n })).errors[0]?.abort ?? "";
-    };
-    assert.match(await errorOf("key"), /keyspace prefix/);
-    assert.equal(await errorOf("x\0\0\0key"), "");
+    const raw = { context, key: Buffer.from("r\0\0\0key"), value: Buffer.from("raw") };
+    await call(store, "RawPut", raw);
+    for (const method of ["KvFlush", "KvPrewrite", "KvPessimisticLock"] as const) {
+      const errorOf = async (key: Buffer) => {
+        const mutations = [{ key, op: method === "KvPessimisticLock" ? 5 : 0 }];
+        const times = { startTs: 10n, startVersion: 10n, forUpdateTs: 10n, generation: 1n };
+        const { errors } = await call(store, method, { context, mutations, ...times });
+        return errors[0]?.abort ?? "";
+      };
+      assert.match(await errorOf(raw.key), /keyspace prefix/);
+      assert.equal(await errorOf(Buffer.from(`x\0\0\0${method}`)), "");
+    }
+    assert.match((await call(store, "KvDeleteRange", { context })).error, /keyspace prefix/);
+    assert.equal(String((await call(store, "RawGet", raw)).value), "raw");
   }));

@@ -18,14 +18,16 @@ import {
 } from "../../core/index.ts";
 import type { WriteBatch } from "../../engine/engine.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
+import type { Draft } from "../../proto/codec.ts";
 import type { RangeDeletion } from "../../proto/feedpb.ts";
-import type { DeleteRangeRequest } from "../../proto/kvrpcpb.ts";
+import type { DeleteRangeRequest, DeleteRangeResponse } from "../../proto/kvrpcpb.ts";
 import type { Rejected } from "../commands.ts";
 import { awaitEarlierWrites, barrier } from "../garbage-index.ts";
 import type { MixedRows, Writer } from "../key-mode/mixed-rows.ts";
 import type { PlacementDriver } from "../placement.ts";
 import type { RegionBackend } from "../regions/region-backend.ts";
 import { clipRange, type KeyRange, keyOutside, requestedRange } from "../regions/region-guard.ts";
+import { foreignKeyError } from "../transactional/foreign-keys.ts";
 import type { Fence } from "../transactional/range-fences.ts";
 import { walkStoredLocks } from "../transactional/stored-locks.ts";
 import type { TxnScheduler } from "../transactional/txn-scheduler.ts";
@@ -90,9 +92,11 @@ export class RangeDeletions {
   }
 
   /** Serves the DeleteRange command, which removes all versions and locks in a part of one region. */
-  async deleteRange(request: DeleteRangeRequest): Promise<Partial<Rejected>> {
+  async deleteRange(request: DeleteRangeRequest): Promise<Draft<DeleteRangeResponse>> {
     const { context, startKey, endKey, notifyOnly } = request;
     const { mixed, scheduler } = this.#deps;
+    const error = foreignKeyError(context, [startKey]);
+    if (error !== null) return { error };
     const region = scheduler.regions.range(context, "transactional", startKey);
     if (!("start" in region)) return { regionError: region };
     const outside = keyOutside(region, requestedRange(startKey, endKey));

@@ -24,7 +24,7 @@ const deletions: readonly (readonly [Request, left: string | null])[] = [
 /** Returns the contexts of the three regions, and the key of a name. */
 async function prepare({ apiVersion, regions, store }: StoreWorld, isRawKv: boolean) {
   const prefix = apiVersion === "v2" ? `${isRawKv ? "r" : "x"}\0\0\0` : "";
-  const keyOf = (name: string) => Buffer.from(name === "" ? "" : prefix + name);
+  const keyOf = (name: string) => Buffer.from(prefix + name);
   const contexts = () =>
     regions()
       .toSorted((a, b) => Buffer.compare(a.startKey, b.startKey))
@@ -59,7 +59,8 @@ for (const [apiVersion, method] of kinds) {
       await withStore({ apiVersion }, async (world) => {
         const isRaw = method === "RawDeleteRange";
         const { contexts, keyOf } = await prepare(world, isRaw);
-        const request = { context: contexts[region], startKey: keyOf(start), endKey: keyOf(end) };
+        const endKey = end === "" ? Buffer.alloc(0) : keyOf(end);
+        const request = { context: contexts[region], startKey: keyOf(start), endKey };
         const { regionError } = await call(world.store, method, request);
         let left = "";
         for (const [index, name] of [..."abcdef"].entries()) {

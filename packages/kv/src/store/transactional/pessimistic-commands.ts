@@ -20,6 +20,7 @@ import type { Call } from "../../rpc/handlers.ts";
 import type { RequestOf, ResponseOf } from "../commands.ts";
 import { pageBytes, type ReadMemory } from "../read-memory.ts";
 import { tooLargeReason } from "../response-limits.ts";
+import { foreignKeyError } from "./foreign-keys.ts";
 import { deadlockError, keyError, lockInfo } from "./key-errors.ts";
 import { resolveRegionLocks } from "./lock-commands.ts";
 import type { Obstacle } from "./lock-waits.ts";
@@ -64,6 +65,9 @@ export function pessimisticLock(
   caller: Call,
   reads?: ReadMemory,
 ): Maybe<Response> {
+  const keys = request.mutations.map(({ key }) => key);
+  const abort = foreignKeyError(request.context, keys);
+  if (abort !== null) return failure(request, { abort });
   return tryLock({ scheduler, request, caller, reads, sinceMs: null }, null);
 }
 

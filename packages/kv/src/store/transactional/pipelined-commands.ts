@@ -3,9 +3,10 @@
 
 import { dataKey, flush, type Modify, type MvccReader, versionKey } from "../../core/index.ts";
 import type { Draft } from "../../proto/codec.ts";
-import { APIVersion, type KeyError, type KvPair, Op } from "../../proto/kvrpcpb.ts";
+import { type KeyError, type KvPair, Op } from "../../proto/kvrpcpb.ts";
 import { checksAbsence, type RequestOf } from "../commands.ts";
 import { tooLargeReason } from "../response-limits.ts";
+import { foreignKeyError } from "./foreign-keys.ts";
 import { keyError } from "./key-errors.ts";
 import { checkExistence, mutationOf } from "./prewrite-decision.ts";
 import { readLock } from "./record-reader.ts";
@@ -18,8 +19,6 @@ interface FlushDecision extends Decision {
 }
 
 const noValue = Buffer.alloc(0);
-/** The first byte of a transactional key in API V2. */
-const txnKeyMode = "x".charCodeAt(0);
 
 export const flushKeys: TxnCommand<"flush"> = async (scheduler, request) => {
   const { context, mutations, startTs } = request;
@@ -39,10 +38,9 @@ function checkFlush(request: RequestOf<"flush">): string | null {
   const { context, generation, mutations } = request;
   if (generation === 0n) return "a flush needs a generation above 0";
   // client-go sends such keys, and could neither commit their locks nor roll them back.
-  if (context?.apiVersion === APIVersion.v2 && mutations.some(({ key }) => key[0] !== txnKeyMode)) {
-    return "a flushed key lacks API V2's keyspace prefix: use an ordinary transaction";
-  }
-  return checkKeySizes(request);
+  const keys = mutations.map(({ key }) => key);
+  const foreign = foreignKeyError(context, keys);
+  return foreign === null ? checkKeySizes(request) : `${foreign}: use an ordinary transaction`;
 }
 
 function decideFlush(reader: MvccReader, request: RequestOf<"flush">): FlushDecision {

@@ -5,15 +5,16 @@ import type { Draft } from "../../proto/codec.ts";
 import { type KeyError, Op } from "../../proto/kvrpcpb.ts";
 import type { RequestOf } from "../commands.ts";
 import { keySizeError } from "../key-size.ts";
+import { foreignKeyError } from "./foreign-keys.ts";
 import { type KeyRejection, keyError } from "./key-errors.ts";
 import { decidePrewrite } from "./prewrite-decision.ts";
 import type { TxnCommand } from "./txn-scheduler.ts";
 
 export const prewrite: TxnCommand<"prewrite"> = async (scheduler, request) => {
   const { context, mutations } = request;
-  const abort = checkKeySizes(request);
-  if (abort !== null) return { errors: [{ abort }] };
   const keys = mutations.map(({ key }) => key);
+  const abort = foreignKeyError(context, keys) ?? checkKeySizes(request);
+  if (abort !== null) return { errors: [{ abort }] };
   const isComputed = request.useAsyncCommit || request.tryOnePc;
   if (isComputed && scheduler.newestRead === null) await scheduler.syncMaxTs();
   const hasValues = mutations.some(addsValue);
