@@ -23,9 +23,17 @@ const commands = {
   sim: (args) => node(["packages/sim/dist/main.js", ...args]),
   crash: (args) => node(["test/dist/crash/main.js", ...args]),
   clients: (args) =>
-    ["package", "kubernetes", "image", "tidb", "harbor", "release", "rootless", "arm64"].includes(
-      args[0],
-    )
+    [
+      "package",
+      "differential",
+      "kubernetes",
+      "image",
+      "tidb",
+      "harbor",
+      "release",
+      "rootless",
+      "arm64",
+    ].includes(args[0])
       ? node([`test/dist/clients/${args[0]}/main.js`, ...args.slice(1)])
       : node(["test/dist/clients/main.js", ...args]),
   demo: (args) => node(["test/dist/clients/portal/demo/main.js", ...args]),

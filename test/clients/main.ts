@@ -89,6 +89,7 @@ const usage = `usage: npm run clients -- [NAME… | --part PART] [--except NAME]
        npm run clients -- kubernetes [SCENARIO…] [--help]
        npm run clients -- tidb [PART…] [--help]
        npm run clients -- harbor [PART…] [--help]
+       npm run clients -- differential [KIND…] [--help]
 
 Clients: ${clients.map((client) => client.name).join(", ")}.
 By default all of them run. The name kv selects all clients of the key-value store.
@@ -115,6 +116,7 @@ The name package runs a separate suite, which installs Sampan from a tarball and
 The name kubernetes runs another, which installs the Helm chart on a cluster with two nodes.
 The name tidb runs a third, which runs TiDB on the key-value store.
 The name harbor runs a fourth, which tests with a running Harbor, and writes to it.
+The name differential runs a fifth, which compares the store with the TiKV in BENCH_TIKV.
 
   --part PART           run only the clients of ${Object.keys(parts).join(", ")}
   --except NAME         leave out this client; can be repeated

@@ -14,6 +14,8 @@ export interface TikvOptions {
   readonly apiVersion?: 1 | 2;
   /** API V2 always has TTL. Under API V1 it is off by default, and rules out transactions. */
   readonly ttl?: boolean;
+  /** More lines for each store's configuration file, with dotted names. */
+  readonly settings?: readonly string[];
 }
 
 export interface TikvCommand {
@@ -128,6 +130,7 @@ export async function planTikv(directory: string, options: TikvOptions = {}): Pr
         'storage.reserve-raft-space = "0KB"',
         `rocksdb.max-open-files = ${openFilesMax}`,
         `raftdb.max-open-files = ${openFilesMax}`,
+        ...(options.settings ?? []),
       ]),
       url: `http://${status}`,
       readyPath: "/status",

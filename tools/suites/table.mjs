@@ -249,6 +249,12 @@ const suites = [
     command: `npm run --silent clients -- tidb --install ${parts}`,
     ...soakAlone,
   })),
+  // Compares the store with a real TiKV, with a new seed each time. Skipped without BENCH_TIKV.
+  {
+    name: "differential",
+    command: "npm run --silent clients -- differential --count 10000",
+    ...soakAlone,
+  },
   // Writes to the Harbor at HARBOR_URL. Skipped without that variable.
   {
     name: "harbor",
