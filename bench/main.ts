@@ -129,13 +129,13 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   harbor-import  the import of an empty Harbor at HARBOR_URL that it fills, compared with skopeo sync
   management     list APIs on 100,000 artifacts, 16 clients (SAMPAN_BENCH_DATA=DIR reuses the data)
   kv             a standalone node, 1 to 1,000 concurrent requests, and a bulk load; peers: etcd,
-                 0.3.0 to 0.5.0, tikv (if BENCH_TIKV is a folder with tikv-server and pd-server)
+                 0.3.0 to 0.6.0, tikv (if BENCH_TIKV is a folder with tikv-server and pd-server)
   kv-cluster     the same on three replicated stores, from 16 requests, and writes to 30 regions with
                  their leaders spread; peers: as for kv
   kv-data        replace one of three stores with 1 GiB of memory, back up and restore, beside a tenth of
-                 the data or the peer 0.5.0; move a quarter of it as one region (--only cluster or region)
+                 the data or the peer 0.6.0; move a quarter of it as one region (--only cluster or region)
   kv-overload    that cluster with limited CPU time, offered five times its capacity (needs root
-                 and cgroup v1); peers: 0.5.0 (--only one-phase or two-phase)
+                 and cgroup v1); peers: 0.6.0 (--only one-phase or two-phase)
   kv-pd          three PD members with many regions on light stores: idle, lists, a failover, a new member
                  and a rebuild, and what the store's pages read (--only service, rebuild or console);
                  a million regions need 10 GB of memory
@@ -164,8 +164,8 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
                  peers: 0.2.0, 0.3.0, dragonfly, none (--only first, cached, link or pull)
   p2p-one        one blob of 1 GB to one node over 1 Gbit/s, compared with curl (needs root)
   p2p-rollout    new agents pull 15 layers of 300 MB in all over unlimited links, and then a second image
-                 (needs root); peers: direct and 0.5.0 (default), dragonfly (default if BENCH_DRAGONFLY is
-                 set; see p2p-large), none (--only first or later)
+                 (needs root); peers: direct and 0.6.0 (default), dragonfly (default if BENCH_DRAGONFLY is
+                 set; see p2p-large), 0.5.0 (has targets), none (--only first or later)
   p2p-simulated  swarms of 100 to 15,000 nodes with faults, compared with the lower bound
   p2p-small      1 KB through an agent; a supernode with 5,000 nodes, and 1,000 concurrent requests
   portal         time until the portal's lists show, on the data of management (needs chromium)

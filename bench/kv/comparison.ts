@@ -24,7 +24,7 @@ import {
 import { bulkLoad, describeLoad, type KvLoad, type KvLoadProgram, kvLoadProgram } from "./load.ts";
 
 const secondsPerRound = 2;
-const releases = ["0.3.0", "0.4.0", "0.5.0"] as const;
+const releases = ["0.3.0", "0.4.0", "0.5.0", "0.6.0"] as const;
 const kinds = ["transactional", "raw"] as const;
 type Kind = (typeof kinds)[number];
 

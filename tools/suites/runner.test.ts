@@ -169,6 +169,7 @@ test("CI starts with npm test and leaves only the listed suites to soak", () => 
       "crash-kv-geo",
       "crash-kv-merge",
       "crash-kv-upgrade",
+      "crash-kv-upgrade-0.5",
       "crash-kv-upgrade-0.4",
       "crash-kv-upgrade-0.3",
       "crash-kv-upgrade-0.2",

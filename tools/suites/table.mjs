@@ -238,7 +238,7 @@ const suites = [
   ...[
     "sql gc bank",
     "sick recover",
-    "faults upgrade backup",
+    "faults upgrade old backup",
     "undo bulk br keys lacks",
     "pitr",
     "queries --count 100000",
@@ -281,6 +281,7 @@ const suites = [
   { name: "crash-kv-merge", command: `${crash} kv-merge`, ...soakRounds(1), alone: true },
   // A cluster of each earlier release is upgraded node by node under load.
   { name: "crash-kv-upgrade", command: `${crash} kv-upgrade`, ...soakRounds(4) },
+  { name: "crash-kv-upgrade-0.5", command: `${crash} kv-upgrade --from 0.5.0`, ...soakRounds(4) },
   { name: "crash-kv-upgrade-0.4", command: `${crash} kv-upgrade --from 0.4.0`, ...soakRounds(4) },
   { name: "crash-kv-upgrade-0.3", command: `${crash} kv-upgrade --from 0.3.0`, ...soakRounds(4) },
   { name: "crash-kv-upgrade-0.2", command: `${crash} kv-upgrade --from 0.2.0`, ...soakRounds(4) },

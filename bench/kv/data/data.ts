@@ -5,6 +5,7 @@ import { randomBytes } from "node:crypto";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { previousVersion } from "#clients/swarm/released";
 import { type Build, ownBuild } from "../../contenders/sampan.ts";
 import { prepareReleasedBuild } from "../../contenders/sampan-released.ts";
 import { createMemoryLimit } from "../../harness/memory-limit.ts";
@@ -26,8 +27,6 @@ const GiB = 1024 * MiB;
 const cpuUnit = "CPU s/GiB";
 /** The cost of a GiB may grow by this factor when the data grows tenfold. */
 const growthMax = 1.5;
-/** With more data, the new store of 0.5.0 can run out of memory, and the move then never ends. */
-const releaseMoveBytesMax = 64 * MiB;
 
 export async function benchKvData({ kvData: size, only, peers }: BenchOptions): Promise<Row[]> {
   const directory = await mkdtemp(join(tmpdir(), "sampan-bench-"));
@@ -35,10 +34,10 @@ export async function benchKvData({ kvData: size, only, peers }: BenchOptions): 
   const about = ([work, unit]: Figure) => ({ work, unit, better: "less" as const, rounds: 1 });
   try {
     if (isChosen("cluster", only)) {
-      const hasPeer = peers.includes("0.5.0");
-      const name = hasPeer ? "0.5.0" : "a tenth of the data";
+      const hasPeer = peers.includes(previousVersion);
+      const name = hasPeer ? previousVersion : "a tenth of the data";
       const other = hasPeer
-        ? await measureCluster(await prepareReleasedBuild("0.5.0"), size, directory)
+        ? await measureCluster(await prepareReleasedBuild(previousVersion), size, directory)
         : await measureCluster(ownBuild, { ...size, bytes: size.bytes / 10 }, directory);
       for (const figure of await measureCluster(ownBuild, size, directory)) {
         const same = other.find(([work]) => work === figure[0]);
@@ -69,17 +68,15 @@ async function measureCluster(build: Build, size: DataSize, root: string): Promi
     );
     meter.add("load: largest region", "MiB", Math.max(...(await site.regionSizes())));
     const counters = new Counters(site.client, loaded.rows);
-    if (build === ownBuild || size.bytes <= releaseMoveBytesMax) {
-      const times = await replaceStore(site, meter, "replace a store", (move) =>
-        counters.during(move),
-      );
-      meter.add(
-        "replace a store: p99 of transactions",
-        "ms",
-        times[Math.floor(0.99 * times.length)] ?? 0,
-      );
-      meter.add("replace a store: slowest transaction", "ms", times.at(-1) ?? 0);
-    }
+    const times = await replaceStore(site, meter, "replace a store", (move) =>
+      counters.during(move),
+    );
+    meter.add(
+      "replace a store: p99 of transactions",
+      "ms",
+      times[Math.floor(0.99 * times.length)] ?? 0,
+    );
+    meter.add("replace a store: slowest transaction", "ms", times.at(-1) ?? 0);
     const before = counters.total;
     await counters.during(meter.command(site, "backup", backup));
     return { loaded, before, after: counters.total };

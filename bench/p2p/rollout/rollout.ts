@@ -17,7 +17,7 @@ import { ordinaryLayerSizes, randomImage } from "../layered-image.ts";
 import { withScene } from "../scene.ts";
 import { starMissing, sum } from "../star.ts";
 import { type HostCost, type PullCost, type Route, rollOut } from "./round.ts";
-import { prepareRoutes, release, throughDragonfly } from "./routes.ts";
+import { baseline, prepareRoutes, throughDragonfly } from "./routes.ts";
 
 const pulls = ["first pull", "later pull"] as const;
 type Pull = (typeof pulls)[number];
@@ -29,7 +29,7 @@ interface Figure {
   read(cost: PullCost): number | null;
   /** Dragonfly's main threads only wait for the others, so it is left out of such a figure. */
   readonly isOfMainThread?: boolean;
-  /** The targets for an ordinary image, as shares of the release's figure. */
+  /** The targets for an ordinary image, as shares of the baseline's figure. */
   readonly shares?: Partial<Record<Pull, number>>;
   readonly limit?: number;
   /** The limit for an image of one layer. */
@@ -146,7 +146,7 @@ function rowsOf(
   const work = `${pull}: ${figure.work}`;
   const what = { work, unit: figure.unit, better: "less", rounds } as const;
   const rows = peers.map((peer) => {
-    const bar = peer.name === release && share !== undefined ? 1 / share : null;
+    const bar = peer.name === baseline && share !== undefined ? 1 / share : null;
     return row({ ...what, bar }, ours, peer);
   });
   if (limit !== undefined) rows.push(limitedRow(what, ours, limit));

@@ -1,6 +1,7 @@
 // The routes of an image from the registry to the nodes: through the agents of this tree or of a
 // release, through Dragonfly's registry mirror, and directly.
 
+import { previousVersion } from "#clients/swarm/released";
 import { type Build, ownBuild } from "../../contenders/sampan.ts";
 import { prepareReleasedBuild } from "../../contenders/sampan-released.ts";
 import { BenchRefusal } from "../../harness/result.ts";
@@ -8,7 +9,9 @@ import { checkSeedPeer, dragonfly, dragonflyFolder, startDragonfly } from "../dr
 import { mirror, startAgents } from "../sampan.ts";
 import type { Route } from "./round.ts";
 
-export const release = "0.5.0";
+/** The release that the targets are relative to. */
+export const baseline = "0.5.0";
+const releases = [baseline, previousVersion] as const;
 
 const direct: Route = {
   name: "direct",
@@ -32,7 +35,7 @@ export const throughDragonfly: Route = {
 
 /** Returns Sampan and then its peers. */
 export async function prepareRoutes(peers: readonly string[]): Promise<Route[]> {
-  const defaults = ["direct", release, ...(dragonflyFolder === "" ? [] : ["dragonfly"])];
+  const defaults = ["direct", previousVersion, ...(dragonflyFolder === "" ? [] : ["dragonfly"])];
   const routes = [throughAgents("sampan", ownBuild)];
   for (const name of peers.length > 0 ? peers : defaults) {
     if (name !== "none") routes.push(await preparePeer(name));
@@ -42,9 +45,11 @@ export async function prepareRoutes(peers: readonly string[]): Promise<Route[]> 
 
 async function preparePeer(name: string): Promise<Route> {
   if (name === "direct") return direct;
-  if (name === release) return throughAgents(release, await prepareReleasedBuild(release));
+  const release = releases.find((version) => version === name);
+  if (release !== undefined) return throughAgents(release, await prepareReleasedBuild(release));
   if (name !== "dragonfly") {
-    throw new BenchRefusal(`unknown peer ${name}; available: direct, ${release}, dragonfly, none`);
+    const available = ["direct", ...releases, "dragonfly", "none"].join(", ");
+    throw new BenchRefusal(`unknown peer ${name}; available: ${available}`);
   }
   const missing = dragonfly.missing();
   if (missing !== null) throw new BenchRefusal(missing);

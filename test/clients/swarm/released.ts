@@ -13,6 +13,7 @@ const commits = {
   "0.3.0": "0a9d0057",
   "0.4.0": "a85f3a72",
   "0.5.0": "6b61ceac",
+  "0.6.0": "ca29a7d5",
 } as const;
 
 export type ReleasedVersion = keyof typeof commits;
@@ -20,7 +21,7 @@ export type ReleasedVersion = keyof typeof commits;
 export const releasedVersions = Object.keys(commits) as readonly ReleasedVersion[];
 
 /** The release that the upgrade suites start from, unless they name another. */
-export const previousVersion: ReleasedVersion = "0.5.0";
+export const previousVersion: ReleasedVersion = "0.6.0";
 
 export function releasedNeed(version: ReleasedVersion): PreparedNeed {
   const commit = commits[version];

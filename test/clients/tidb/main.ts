@@ -32,7 +32,7 @@ import {
 } from "./servers.ts";
 import { sickChecks } from "./sick.ts";
 import { unsupportedCheck } from "./unsupported.ts";
-import { upgradeChecks } from "./upgrade.ts";
+import { missingFeatureChecks, rollingUpgradeChecks } from "./upgrade.ts";
 
 const usage = `usage: npm run clients -- tidb [PART…] [OPTION…]
 
@@ -44,7 +44,8 @@ Parts (default: sql gc):
            moves the whole run into a network namespace
   recover  transfers through the loss of PD's data, of two of three stores, and of both
   faults   kills during queries, DDL and index builds; splits and merges during a scan; a scatter
-  upgrade  TiDB on a cluster of release 0.2.0, during and after its upgrade
+  upgrade  transfers through a rolling upgrade from the previous release
+  old      TiDB beside a store of 0.2.0, which lacks features that it needs, and after its upgrade
   backup   an index build that GC overtakes; a backup, and TiDB with TLS on the restored store
   br       BACKUP and RESTORE between two clusters: under load, incremental, and through S3
   keys     br backup and br restore of raw and transactional keys, without TiDB
@@ -60,7 +61,7 @@ Parts (default: sql gc):
 
   --install        build TiDB and, if a part needs it, br; TIDB_SERVER and BR can give their paths
   --nodes N        run sql, gc and bulk on N nodes; can be repeated; default: 1 and 3
-  --seed N         the seed of bank, sick, recover, pitr, queries and record; default: 1
+  --seed N         the seed of bank, sick, recover, upgrade, pitr, queries and record; default: 1
   --kills N        default: 20
   --count N        the number of queries to compare; default: 2000
   --first N        the number of the first query; default: 0
@@ -122,7 +123,8 @@ function stagesOf(options: Options): Stage[] {
     recover: (site) => recoveryChecks(options.seed, site),
     sick: (site) => sickChecks(options.seed, site),
     faults: faultChecks,
-    upgrade: upgradeChecks,
+    upgrade: (site) => rollingUpgradeChecks(options.seed, site),
+    old: missingFeatureChecks,
     backup: backupChecks,
     br: brChecks,
     pitr: (site) => pitrChecks(options.seed, site),

@@ -1,38 +1,70 @@
-// Starts TiDB on a cluster of release 0.2.0 while one store is still old, and again after its upgrade.
-// `npm run crash -- kv-upgrade` checks the upgrade itself, under load.
+// Runs TiDB on clusters that are upgraded node by node. `npm run crash -- kv-upgrade` checks the
+// upgrade itself, with rollbacks.
 
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { LocalCluster } from "../../crash/kv/cluster.ts";
 import { clusterNodes } from "../../crash/kv/upgrade/nodes.ts";
 import type { Check } from "../client.ts";
-import { prepareReleasedNodes, releasedProgram } from "../swarm/released.ts";
+import {
+  prepareReleasedNodes,
+  previousVersion,
+  type ReleasedVersion,
+  releasedProgram,
+} from "../swarm/released.ts";
+import { accountCounts, openBank } from "./bank.ts";
 import { sqlChecks } from "./scenarios.ts";
 import { type Site, startTidb } from "./servers.ts";
 
-export async function upgradeChecks(site: Site): Promise<Check[]> {
-  const why = await prepareReleasedNodes("0.2.0");
-  if (why !== null) throw new Error(why);
-  const cluster = await LocalCluster.start(join(site.folder, "store"), 3, {
-    release: { program: releasedProgram("0.2.0") },
-    storeEnvironment: {},
-  });
-  site.atEnd(() => cluster.end());
-  await cluster.placed();
-  const { members, stores } = clusterNodes(cluster);
+/** TiDB keeps running while a cluster of the previous release is upgraded. */
+export async function rollingUpgradeChecks(seed: number, site: Site): Promise<Check[]> {
+  const { pd, members, stores } = await startReleased(previousVersion, site);
+  const port = await startTidb({ pd }, site);
+  const upgrade = async () => {
+    const bank = await openBank([port], { accountCount: accountCounts.contended, seed }, site);
+    await bank.during(async (moreTransfers) => {
+      for (const node of [...members, ...stores]) {
+        await node.restartAs({});
+        await moreTransfers(`after the upgrade of ${node.name}`);
+      }
+    });
+  };
+  return [
+    { name: `keeps a bank's total through an upgrade from ${previousVersion}`, run: upgrade },
+    { name: "passes the SQL checks afterwards", run: () => runSqlChecks(port, site) },
+  ];
+}
+
+/** Release 0.2.0 lacks features that TiDB needs, so TiDB starts only after the last node's upgrade. */
+export async function missingFeatureChecks(site: Site): Promise<Check[]> {
+  const { pd, members, stores } = await startReleased("0.2.0", site);
   const [last, ...others] = stores;
   assert.ok(last !== undefined);
   for (const node of [...members, ...others]) await node.restartAs({});
-  const pd = cluster.endpoints.join(",");
   const refuse = () =>
     assert.rejects(startTidb({ pd }, site), new RegExp(`is not enabled.*waiting for ${last.name}`));
   const serve = async () => {
     await last.restartAs({});
-    const port = await startTidb({ pd }, site);
-    for (const check of await sqlChecks([port, port], site)) await check.run();
+    await runSqlChecks(await startTidb({ pd }, site), site);
   };
   return [
     { name: "exits with an error that names the store that is still old", run: refuse },
     { name: "starts and passes the SQL checks once every node is upgraded", run: serve },
   ];
+}
+
+async function startReleased(version: ReleasedVersion, site: Site) {
+  const why = await prepareReleasedNodes(version);
+  if (why !== null) throw new Error(why);
+  const cluster = await LocalCluster.start(join(site.folder, "store"), 3, {
+    release: { program: releasedProgram(version) },
+    storeEnvironment: {},
+  });
+  site.atEnd(() => cluster.end());
+  await cluster.placed();
+  return { pd: cluster.endpoints.join(","), ...clusterNodes(cluster) };
+}
+
+async function runSqlChecks(port: number, site: Site): Promise<void> {
+  for (const check of await sqlChecks([port, port], site)) await check.run();
 }

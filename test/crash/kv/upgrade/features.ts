@@ -28,6 +28,7 @@ const featuresOf: Readonly<Record<ReleasedVersion, readonly string[]>> = {
   "0.3.0": since030,
   "0.4.0": since040,
   "0.5.0": since040,
+  "0.6.0": [...since040, "table-files", "range-deletions", "idle-regions"],
 };
 const group = { id: "upgrade", index: 1 };
 const etcdKey = Buffer.from("/upgrade");
