@@ -48,6 +48,9 @@ export interface DiskUsage extends Partial<RequestCounts> {
   readonly catchingUpMs?: bigint;
   /** A background task of the store has ended with an error. */
   readonly hasFailedTask?: boolean;
+  /** See `LabeledStore`. */
+  readonly hasIdleThread?: boolean;
+  readonly hasBusyHost?: boolean;
 }
 
 export class Stores {
@@ -98,8 +101,10 @@ export class Stores {
   reportDisk(id: bigint, usage: DiskUsage): void {
     const { available, capacity, isBusy = false, isFull = false } = usage;
     const { catchingUpMs = 0n, hasFailedTask = false } = usage;
-    if (capacity > 0n && this.#byId.has(id))
-      this.#disks.set(id, { capacity, available, isBusy, isFull, catchingUpMs, hasFailedTask });
+    const { hasBusyHost = false, hasIdleThread = false } = usage;
+    if (capacity === 0n || !this.#byId.has(id)) return;
+    const load = { isBusy, catchingUpMs, hasFailedTask, hasBusyHost, hasIdleThread };
+    this.#disks.set(id, { capacity, available, isFull, ...load });
   }
 
   diskOf(id: bigint): DiskUsage | null {

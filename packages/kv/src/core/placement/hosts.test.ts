@@ -197,12 +197,13 @@ function hotPlans(
   hosts: Hosts,
   splitKey: Uint8Array | null,
   reads = 40_000,
-  writes = 0,
+  { writes = 0, ...cpu } = {},
 ): readonly string[] {
   const flowOf = (queries: number) => ({ bytes: 0, keys: queries, queries, hotDegree: 5 });
   const load = { ...noStats, read: flowOf(reads), write: flowOf(writes), splitKey };
   const regions = hosts.regions.map((one) => ({ ...one, pending: [], load }));
-  const input = { regions, stores: hosts.stores, mayChange: () => true, mayLeadAt: () => true };
+  const stores = hosts.stores.map((store) => ({ ...store, ...cpu }));
+  const input = { regions, stores, mayChange: () => true, mayLeadAt: () => true };
   return planHotRegions(input, 8).map((plan) => (plan.type === "move" ? `to ${plan.to}` : "split"));
 }
 
@@ -215,13 +216,21 @@ test("a region with under 3,000 requests a second is not split", () => {
   assert.deepEqual(hotPlans(new Hosts("aaaa").add(1, 1), Buffer.of(0, 7), 29_000), []);
 });
 
+test("a region is split only if its store's thread is saturated and another core is free", () => {
+  const plans = (cpu: object) =>
+    hotPlans(new Hosts("abc").add(1, 1, 2, 3), Buffer.of(0, 7), 400_000, cpu);
+  assert.deepEqual(plans({ hasIdleThread: true, hasBusyHost: false }), []);
+  assert.deepEqual(plans({ hasIdleThread: false, hasBusyHost: true }), []);
+  assert.deepEqual(plans({ hasIdleThread: false, hasBusyHost: false }), ["split"]);
+});
+
 test("writes split a region only if a store without a replica can take a part", () => {
   const key = Buffer.of(0, 7);
   const three = () => new Hosts("abc").add(1, 1, 2, 3);
-  assert.deepEqual(hotPlans(three(), key, 0, 200_000), []);
-  assert.deepEqual(hotPlans(three(), key, 50_000, 50_000), []);
-  assert.deepEqual(hotPlans(three(), key, 50_000, 10_000), ["split"]);
-  assert.deepEqual(hotPlans(new Hosts("abcd").add(1, 1, 2, 3), key, 0, 40_000), ["split"]);
+  assert.deepEqual(hotPlans(three(), key, 0, { writes: 200_000 }), []);
+  assert.deepEqual(hotPlans(three(), key, 50_000, { writes: 50_000 }), []);
+  assert.deepEqual(hotPlans(three(), key, 50_000, { writes: 10_000 }), ["split"]);
+  assert.deepEqual(hotPlans(new Hosts("abcd").add(1, 1, 2, 3), key, 0, { writes: 40_000 }), ["split"]);
 });
 
 test("a hot leader does not move beside one of its followers", () => {

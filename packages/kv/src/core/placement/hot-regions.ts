@@ -37,10 +37,7 @@ export interface HotInput {
 const busyWorkMin = 200;
 /** Nor does one within this factor of the mean. */
 const tolerance = 1.25;
-/**
- * A region with less work is not split, as in TiKV. One store serves that easily, and its parts would batch
- * their writes less, which can double the CPU time.
- */
+/** A region with less work is not split, as in TiKV. */
 const splitWorkMin = 3000;
 /** The first hot window may be a burst, or cover only part of the time since a leader change. */
 const hotDegreeMin = 2;
@@ -129,12 +126,13 @@ function relieve(input: HotInput, { busiest, candidates, workAt }: Relief): HotP
       .filter(
         (store) => store !== busiest && canTake(input.stores, region.region, region.leader, store),
       )
-      .map(({ id: to }) => {
+      .map(({ hasBusyHost = false, id: to }) => {
         const isCopy = region.region.peers.every(({ storeId }) => storeId !== to);
         return {
           region,
           to,
           isCopy,
+          hasBusyHost,
           work: workOf(region.load),
           gap: workAt(busiest.id) - workAt(to),
         };
@@ -145,7 +143,11 @@ function relieve(input: HotInput, { busiest, candidates, workAt }: Relief): HotP
     .toSorted((a, b) => Number(a.isCopy) - Number(b.isCopy) || b.gap - a.gap)
     .find(({ region, to }) => input.mayLeadAt(region, to));
   if (move !== undefined) return { type: "move", region: move.region, to: move.to };
-  for (const { gap, isCopy, region, to, work } of options) {
+  // The parts of a region share fewer frames, so they cost more CPU time than the whole. That pays only if
+  // this store's thread is the bottleneck, and the other store has a core for its part.
+  if (busiest.hasIdleThread === true) return null;
+  for (const { gap, hasBusyHost, isCopy, region, to, work } of options) {
+    if (hasBusyHost) continue;
     const key = region.load.splitKey;
     // A follower already stores every write, so there a split only makes them dearer.
     const gain = isCopy ? work : work - 2 * workOf({ ...region.load, read: noFlow });

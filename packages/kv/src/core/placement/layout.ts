@@ -29,6 +29,10 @@ import {
 
 export interface LabeledStore extends StorePlacement {
   readonly labels: Labels;
+  /** The thread that serves the store's requests has time to spare. */
+  readonly hasIdleThread?: boolean;
+  /** The store's machine has no core to spare. */
+  readonly hasBusyHost?: boolean;
 }
 
 /** The rule that each chosen store serves. */

@@ -40,6 +40,7 @@ export function storeStates(deps: StoreStateDeps): readonly LabeledStore[] {
     const isAvoided = own.leaders.size === 0 && isSlowScore(slowScore);
     const space = spaceOf(store);
     const { leaderWeight, regionWeight } = settings.ofStore(id);
+    const { hasBusyHost = false, hasIdleThread = false } = stores.diskOf(store.id) ?? {};
     return {
       id,
       peers: own.regions.size,
@@ -53,6 +54,8 @@ export function storeStates(deps: StoreStateDeps): readonly LabeledStore[] {
       host: hostOf(id, store.labels),
       place: defaultLocationLabels.flatMap((name) => labels.get(name) ?? []),
       labels,
+      hasIdleThread,
+      hasBusyHost,
     };
   });
 }

@@ -81,6 +81,9 @@ const storeStats = {
   failedRequests: uint64(1032),
   timedRequests: uint64(1033),
   timedMicroseconds: uint64(1034),
+  /** Sampan extensions: see `LabeledStore`. */
+  hasIdleThread: bool(1040),
+  hasBusyHost: bool(1041),
 };
 export interface StoreStats extends Values<typeof storeStats> {}
 export const StoreStats = message<StoreStats>("pdpb.StoreStats", storeStats);
