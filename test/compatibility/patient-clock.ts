@@ -21,6 +21,7 @@ export function createPatientClock(real: Clock, startMs: number, signal: AbortSi
     if (signal.aborted) clearInterval(beat);
   }, beatMs);
   return {
+    ...real,
     now: () => Math.floor(monotonic() + offsetMs),
     monotonic,
     async sleep(ms, cancel) {

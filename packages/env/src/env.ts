@@ -28,6 +28,11 @@ export interface Clock {
   sleep(ms: number, signal?: AbortSignal): Promise<void>;
   /** Calls `fire` once after `ms`, unless cancelled. An exception in `fire` ends the process. */
   timer(ms: number, fire: () => void): Timer;
+  /**
+   * Calls `fire` once the IO events that are ready now have been handled. A virtual clock lacks this,
+   * because its timers of 0 ms do the same.
+   */
+  readonly afterIo?: (fire: () => void) => void;
 }
 
 export interface Timer {

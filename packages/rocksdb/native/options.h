@@ -21,6 +21,7 @@ struct FamilyOptions {
   int level0_files = 0;
   // Whether Bloom filters hold the prefixes of key_prefix.h instead of whole keys.
   bool has_versions = false;
+  int insert_hint_bytes = 0;
 };
 
 struct OpenOptions {

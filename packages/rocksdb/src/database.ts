@@ -95,7 +95,7 @@ export async function open(options: OpenOptions): Promise<Database> {
   const handle = await native.open(checked, createError);
   const ids = native.familyIds(handle);
   const families = checked.families.map(({ name }, index) => ({ name, id: ids[index] ?? 0 }));
-  return new Database({ native, handle, families, createError });
+  return new Database({ native, handle, families, createError }, options.groupsWrites ?? true);
 }
 
 const done = Promise.resolve();
@@ -122,13 +122,15 @@ export class Database {
   readonly #scratch = Buffer.allocUnsafeSlow(scratchBytes);
   readonly #scratchUint32 = new Uint32Array(this.#scratch.buffer);
   readonly #reads = new PendingReads();
+  readonly #groupsWrites: boolean;
   #frozen: SnapshotHandle | null = null;
   #kickScheduled = false;
   #walFlushScheduled = false;
   #closed: Promise<void> | null = null;
 
   /** @internal Use `open`. */
-  constructor({ native, handle, families, createError }: DatabaseDeps) {
+  constructor({ native, handle, families, createError }: DatabaseDeps, groupsWrites = true) {
+    this.#groupsWrites = groupsWrites;
     this.families = families;
     this.#native = native;
     this.#handle = handle;
@@ -318,7 +320,8 @@ export class Database {
       this.#walFlushScheduled = true;
       return done;
     }
-    if (!this.#kickScheduled) {
+    if (!this.#groupsWrites) this.#kick();
+    else if (!this.#kickScheduled) {
       this.#kickScheduled = true;
       // Let all writers of this event-loop iteration join the group, since an fsync costs the same
       // for any number.

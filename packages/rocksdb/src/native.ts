@@ -15,6 +15,7 @@ export interface NativeFamily {
   readonly compression: number;
   readonly level0Files: number;
   readonly hasVersions: 0 | 1;
+  readonly insertHintBytes: number;
 }
 
 export interface NativeOptions {

@@ -27,6 +27,11 @@ export interface FamilyOptions {
    * `first` can use them within one key's versions. Keys of another shape are then not filtered.
    */
   readonly hasVersions?: boolean;
+  /**
+   * Makes a memtable remember the last insertion for each key prefix of this length, which costs about
+   * 250 bytes. An insertion next to it then needs no search. 0 disables this.
+   */
+  readonly insertHintBytes?: number;
 }
 
 export interface OpenOptions extends FamilyOptions {
@@ -56,6 +61,8 @@ export interface OpenOptions extends FamilyOptions {
    * syncs are rare, because RocksDB then holds a lock during them for which snapshots may have to wait.
    */
   readonly bufferWal?: boolean;
+  /** If false, a write starts at once, and does not wait for the others of this turn of the event loop. */
+  readonly groupsWrites?: boolean;
   /** The limit for queued write batches. At the limit a write fails with `busy`. */
   readonly writeQueueBytesMax?: number;
   /** Bloom filter bits per key. 0 disables the filters. */
@@ -79,6 +86,7 @@ const defaults = {
   writeBufferBytes: 16 * MiB,
   level0Files: 4,
   hasVersions: false,
+  insertHintBytes: 0,
   bufferWal: false,
   fileBytes: 64 * MiB,
   walBytesMax: 64 * MiB,
@@ -97,6 +105,7 @@ const limits = {
   blockBytes: [KiB, 16 * MiB],
   writeBufferBytes: [64 * KiB, 4096 * MiB],
   level0Files: [1, 16],
+  insertHintBytes: [0, 64],
   fileBytes: [64 * KiB, 4096 * MiB],
   walBytesMax: [64 * KiB, 2 ** 40],
   writeQueueBytesMax: [64 * KiB, 2 ** 32],
@@ -136,6 +145,7 @@ export function nativeOptions(options: OpenOptions): NativeOptions {
       compression: compressions[own.compression],
       level0Files: own.level0Files,
       hasVersions: own.hasVersions ? 1 : 0,
+      insertHintBytes: own.insertHintBytes,
     };
   };
   if (!Object.hasOwn(logLevels, chosen.logLevel)) {

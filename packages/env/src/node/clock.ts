@@ -9,7 +9,13 @@ import { sleepOn } from "../sleep.ts";
 const waitMsMax = 2 ** 31 - 1;
 
 export function createNodeClock(): Clock {
-  return { now: Date.now, monotonic, timer, sleep: (ms, signal) => sleepOn(timer, ms, signal) };
+  return {
+    now: Date.now,
+    monotonic,
+    timer,
+    sleep: (ms, signal) => sleepOn(timer, ms, signal),
+    afterIo: setImmediate,
+  };
 }
 
 function monotonic(): number {

@@ -334,6 +334,8 @@ export interface EngineIterator {
  */
 export interface WriteBatch {
   put(family: Family, key: Uint8Array, value: Uint8Array): void;
+  /** Like `put`, for the value that consists of `head` and `rest`. */
+  putJoined(family: Family, key: Uint8Array, head: Uint8Array, rest: Uint8Array): void;
   delete(family: Family, key: Uint8Array): void;
   /** Deletes [from, to). Does nothing unless `from` is below `to`. */
   deleteRange(family: Family, from: Uint8Array, to: Uint8Array): void;

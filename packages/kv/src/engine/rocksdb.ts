@@ -55,6 +55,8 @@ export interface RocksEngineOptions {
    * often must not set it; see `bufferWal` in @sampan/rocksdb.
    */
   readonly isRarelySynced?: boolean;
+  /** Tunes the engine for Raft logs, whose writes come in batches and whose rows are seldom read. */
+  readonly isRaftLog?: boolean;
   /** The disk space that stays free for compactions. If it is small, the engine uses small files. */
   readonly spareBytes?: number;
 }
@@ -70,6 +72,9 @@ const fileBytesMax = 64 * MiB;
 const memtableBytesDefault = 64 * MiB;
 const readThreads = 4;
 const lockBufferBytesMax = 8 * MiB;
+const raftLogOptions = { groupsWrites: false, bloomBits: 0 } as const;
+/** The part of a Raft record's key that names its group and kind (multiraft/group-records.ts). */
+const raftPrefixBytes = 11;
 
 /** Scales files and memtables down so that a compaction and a flush fit in the spare space. */
 function sizesFor({
@@ -99,6 +104,8 @@ function familyOptionsFor(writeBufferBytes: number): NonNullable<OpenOptions["fa
       compression: "none",
       level0Files: 1,
     },
+    // Each group appends to its log, and overwrites its hard state and its apply state.
+    raft: { insertHintBytes: raftPrefixBytes },
   };
 }
 
@@ -123,6 +130,7 @@ export async function openRocksEngine(env: Env, options: RocksEngineOptions): Pr
     ...sizes,
     readThreads: readThreads + tableThreads,
     bufferWal: isRarelySynced,
+    ...(options.isRaftLog === true && raftLogOptions),
     familyOptions: familyOptionsFor(sizes.writeBufferBytes),
     ...(backgroundJobs === undefined ? {} : { backgroundJobs }),
     ...(cacheBytes === undefined ? {} : { blockCacheBytes: cacheBytes }),

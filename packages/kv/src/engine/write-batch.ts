@@ -63,6 +63,14 @@ class EncodedWriteBatch implements WriteBatch {
     this.#append(value);
   }
 
+  putJoined(family: Family, key: Uint8Array, head: Uint8Array, rest: Uint8Array): void {
+    this.#begin("put", family, key.length + head.length + rest.length);
+    this.#append(key);
+    this.#append(head, head.length + rest.length);
+    this.#buffer.set(rest, this.#length);
+    this.#length += rest.length;
+  }
+
   delete(family: Family, key: Uint8Array): void {
     this.#begin("delete", family, key.length);
     this.#append(key);
@@ -113,8 +121,8 @@ class EncodedWriteBatch implements WriteBatch {
     this.#count += 1;
   }
 
-  #append(bytes: Uint8Array): void {
-    let rest = bytes.length;
+  #append(bytes: Uint8Array, length = bytes.length): void {
+    let rest = length;
     while (rest >= 0x80) {
       this.#buffer[this.#length++] = (rest & 0x7f) | 0x80;
       rest >>>= 7;

@@ -79,12 +79,13 @@ export function indexOfKey(key: Buffer): Index {
 const changeTypes = ["add-voter", "add-learner", "remove", "update"] as const;
 const transitions = ["auto", "implicit", "explicit"] as const;
 
-export function encodeEntry({ change, data, term }: Entry): Buffer {
-  if (change === null) return Buffer.concat([numbers(term, 0), data]);
+/** Returns the record in two parts, so that the entry's data is not copied. */
+export function encodeEntry({ change, data, term }: Entry): readonly [Buffer, Uint8Array] {
+  if (change === null) return [numbers(term, 0), data];
   const { changes, context, transition, version } = change;
   const words = changes.flatMap(({ peer, type }) => [changeTypes.indexOf(type), peer]);
   const head = numbers(term, version, transitions.indexOf(transition), changes.length, ...words);
-  return Buffer.concat([head, context]);
+  return [head, context];
 }
 
 export function decodeEntry(index: Index, bytes: Buffer): Entry {

@@ -7,6 +7,7 @@ import { sleepUnlessAborted } from "@sampan/env/async";
 import type { ConfChange, Message, MessageType, PeerId } from "@sampan/raft";
 import type { Engine, WriteBatch } from "../engine/engine.ts";
 import { createWriteBatch } from "../engine/write-batch.ts";
+import { AckTimes, type NodeOf } from "./ack-times.ts";
 import { AwakeGroups } from "./awake-groups.ts";
 import { healthyNode, isFit, mayTakeLeader, type NodeHealth, type PdLink } from "./fitness.ts";
 import { Group, type GroupOptions } from "./group.ts";
@@ -37,6 +38,8 @@ export interface ReplicationDeps {
   readonly healthOf?: (group: GroupId, peer: PeerId) => NodeHealth | null;
   /** Returns the state of a peer's node. Call `reviewHibernating` whenever that changes. */
   readonly stateOf?: HibernationDeps["stateOf"];
+  /** If absent, a peer's ID is that of its node. */
+  readonly nodeOf?: NodeOf;
   /** Called when a group is opened, wakes, begins to hibernate or is closed. */
   readonly onAwake?: (group: GroupId, isAwake: boolean) => void;
   /**
@@ -94,6 +97,7 @@ export class Groups {
   readonly #hibernation: HibernationDeps;
   readonly #longLogs: LongLogs;
   readonly #engines: GroupEngines;
+  readonly #ackTimes: AckTimes;
   readonly #rounds: Rounds;
   readonly #stepDown: StepDown;
   readonly #starvation = new Starvation((group, peer) => this.#healthOf(group, peer));
@@ -118,14 +122,16 @@ export class Groups {
     this.#leaseMs = leaseShare * electionTicks * options.tickMs;
     this.#mayVoteMs = env.clock.monotonic() + (electionTicks - 1) * options.tickMs;
     const { clock } = env;
-    const { data, logs, send, stateOf = () => "up" } = deps;
+    const { data, logs, send, nodeOf = (_, peer) => peer, stateOf = () => "up" } = deps;
     this.#awake = new AwakeGroups(clock, options.wakesPerTick);
     this.#hibernation = { clock, stateOf, onChange: (id) => this.#track(id) };
     this.#longLogs = new LongLogs(options);
     const onFailure = (error: IoError) => this.#stopGroups(error);
     this.#engines = new GroupEngines({ clock, data, logs, onFailure });
+    this.#ackTimes = new AckTimes(clock, nodeOf);
     this.#rounds = new Rounds({
       clock,
+      ackTimes: this.#ackTimes,
       engines: this.#engines,
       groups: this.#groups,
       logReader: new LogReader(env, {
@@ -272,6 +278,7 @@ export class Groups {
     // forever.
     if (message.type === "append" || message.type === "heartbeat") group.hearLeader(message);
     if (message.type === "heartbeat-response") group.responded.add(message.from);
+    if (message.type === "append-response") this.#ackTimes.acknowledged(id, message);
     if (group.hibernation.isActivity(message)) group.wake();
     if (isVoteRequest) group.hibernation.forgetLostLeader(electionTicks * this.#options.tickMs);
     group.node.step(message);

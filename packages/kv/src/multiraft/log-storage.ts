@@ -221,7 +221,7 @@ export class LogStorage implements Storage {
   put(batch: WriteBatch, entries: readonly Entry[], hardState: HardState | null): void {
     const [first] = entries;
     for (const entry of entries) {
-      batch.put("raft", entryKey(this.#group, entry.index), encodeEntry(entry));
+      batch.putJoined("raft", entryKey(this.#group, entry.index), ...encodeEntry(entry));
     }
     if (first !== undefined) {
       const last = first.index + entries.length - 1;
@@ -231,14 +231,28 @@ export class LogStorage implements Storage {
       }
       this.#putLast = last;
     }
-    const { term, vote } = this.#hardState;
     const newest = hardState ?? this.#unwrittenHardState;
     if (newest === null) return;
-    const isPromise = newest.term !== term || newest.vote !== vote;
-    this.#unwrittenHardState = isPromise || first !== undefined ? null : newest;
+    this.#unwrittenHardState = this.#isPromise(newest) || first !== undefined ? null : newest;
     if (this.#unwrittenHardState === null) {
       batch.put("raft", hardStateKey(this.#group), encodeHardState(newest));
     }
+  }
+
+  /**
+   * Like `put` and `written` without entries, while no write is in flight. Returns false, and does
+   * nothing, if the hard state must be written.
+   */
+  takeCommit(hardState: HardState | null): boolean {
+    if (hardState === null) return true;
+    if (this.#isPromise(hardState)) return false;
+    this.#hardState = hardState;
+    this.#unwrittenHardState = hardState;
+    return true;
+  }
+
+  #isPromise({ term, vote }: HardState): boolean {
+    return term !== this.#hardState.term || vote !== this.#hardState.vote;
   }
 
   /** Updates the cache after the batch of `put` is persisted. */
@@ -297,7 +311,7 @@ function sliceOf(page: readonly Entry[], from: Index, to: Index): readonly Entry
 }
 
 /** A cached entry may keep a buffer of at most this many times its size alive. */
-const sharedFactorMax = 8;
+const sharedFactorMax = 4;
 
 /**
  * A small entry is usually a view of a network chunk or of Node's buffer pool. It would keep all of

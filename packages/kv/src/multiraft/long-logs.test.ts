@@ -29,17 +29,17 @@ async function writeSmall(leader: Peer, count: number): Promise<void> {
 const cachedCounts = (peers: ThreePeers) =>
   [1, 2, 3].map((peer) => peers.at(peer).group.storage.cachedCount);
 
-test("small entries leave the cache long before their bytes fill the log", () =>
+test("entries that all peers have leave the cache, and stay on disk", () =>
   withPeers({}, async (peers, leader, clock) => {
     await writeSmall(leader, 2_500);
-    await clock.sleep(300);
-    for (const count of cachedCounts(peers))
-      assert.ok(count >= 1_024 && count <= 2_048, `${count}`);
+    await clock.sleep(1_000);
+    assert.deepEqual(cachedCounts(peers), [0, 0, 0]);
     assert.ok(leader.group.storage.firstIndex <= 10, "the log on disk is whole");
   }));
 
 test("the memory budget counts the overhead of small entries", () =>
-  withPeers({ memoryBytes: 64 * 1024 }, async (peers, leader, clock) => {
+  withPeers({ memoryBytes: 64 * 1024, diskBytes: 1024 ** 3 }, async (peers, leader, clock) => {
+    peers.lagging = (leader.peer % 3) + 1;
     await writeSmall(leader, 500);
     await clock.sleep(300);
     for (const count of cachedCounts(peers)) assert.ok(count <= 128, `${count}`);

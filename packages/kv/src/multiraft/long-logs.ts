@@ -98,9 +98,13 @@ export class LongLogs {
   }
 }
 
-/** Evicts applied entries from the awake groups' caches, if these are too large. */
+/** Evicts the applied entries that all peers have from the awake groups' caches, and more if these are too large. */
 export function trimCaches(groups: readonly Group[], limits: LogLimits): void {
   const { logBytesMax, memoryBytes = memoryBytesDefault } = limits;
+  for (const group of groups) {
+    if (group.storage.cachedCount === 0) continue;
+    group.storage.evict(Math.min(group.visibleIndex, group.compactableUpTo("all")));
+  }
   const isFull = groups.reduce((sum, group) => sum + cacheMemoryOf(group), 0) > memoryBytes;
   const shareBytes = isFull ? memoryBytes / groups.length : Infinity;
   for (const group of groups) {

@@ -27,7 +27,6 @@ const types: readonly MessageType[] = [
 const changeTypes = ["add-voter", "add-learner", "remove", "update"] as const;
 const transitions = ["auto", "implicit", "explicit"] as const;
 const noFeatures: readonly string[] = [];
-const frameShareMin = 0.9;
 
 /** A Raft message addressed to another store. */
 export interface Envelope {
@@ -69,17 +68,17 @@ export function messageToWire({
   const { entries, snapshot } = message;
   // The fields are listed explicitly because V8 is slow to spread large objects.
   return {
-    group: BigInt(group),
+    group,
     type: types.indexOf(message.type),
-    from: BigInt(message.from),
-    to: BigInt(message.to),
-    term: BigInt(message.term),
-    logTerm: BigInt(message.logTerm),
-    index: BigInt(message.index),
-    commit: BigInt(message.commit),
+    from: message.from,
+    to: message.to,
+    term: message.term,
+    logTerm: message.logTerm,
+    index: message.index,
+    commit: message.commit,
     reject: message.reject,
-    rejectHint: BigInt(message.rejectHint),
-    context: BigInt(message.context),
+    rejectHint: message.rejectHint,
+    context: message.context,
     about,
     features,
     zone,
@@ -102,21 +101,21 @@ export function messageFromWire(message: wire.GroupMessage): Envelope | null {
   if (type === undefined) return null;
   const { entries, isStarved, isStopping, reject, slowScore, snapshot } = message;
   const plain: Envelope = {
-    group: Number(message.group),
+    group: message.group,
     about: message.about,
     rests: message.rests,
     message: {
       type,
-      from: Number(message.from),
-      to: Number(message.to),
-      term: Number(message.term),
-      logTerm: Number(message.logTerm),
-      index: Number(message.index),
-      commit: Number(message.commit),
+      from: message.from,
+      to: message.to,
+      term: message.term,
+      logTerm: message.logTerm,
+      index: message.index,
+      commit: message.commit,
       vote: 0,
       reject,
-      rejectHint: Number(message.rejectHint),
-      context: Number(message.context),
+      rejectHint: message.rejectHint,
+      context: message.context,
       responses: [],
       entries: entries.map(entryFromWire),
       snapshot: snapshot === null ? null : snapshotFromWire(snapshot),
@@ -135,25 +134,17 @@ export function messageFromWire(message: wire.GroupMessage): Envelope | null {
 
 function entryToWire({ change, data, index, term }: Entry): Draft<wire.Entry> {
   const changeOnWire = change === null ? null : changeToWire(change);
-  return { term: BigInt(term), index: BigInt(index), data, change: changeOnWire };
+  return { term, index, data, change: changeOnWire };
 }
 
-/**
- * The data is a view of a frame, and would pin it while it is in the log. It is therefore copied, unless
- * it is nearly all of the frame.
- */
+/** The data stays a view of the frame until the log caches it; see log-storage.ts. */
 function entryFromWire({ change, data, index, term }: wire.Entry): Entry {
-  return {
-    term: Number(term),
-    index: Number(index),
-    data: data.length >= frameShareMin * data.buffer.byteLength ? data : Buffer.from(data),
-    change: change === null ? null : changeFromWire(change),
-  };
+  return { index, term, data, change: change === null ? null : changeFromWire(change) };
 }
 
 function changeToWire({ changes, context, transition, version }: ConfChange) {
   const all = changes.map(({ peer, type }) => {
-    return { type: changeTypes.indexOf(type), peer: BigInt(peer) };
+    return { type: changeTypes.indexOf(type), peer };
   });
   return { version, transition: transitions.indexOf(transition), changes: all, context };
 }
@@ -163,38 +154,16 @@ function changeFromWire({ changes, context, transition, version }: wire.ConfChan
     version: version === 1 ? 1 : 2,
     transition: transitions[transition] ?? "auto",
     changes: changes.map(({ peer, type }) => {
-      return { type: changeTypes[type] ?? "update", peer: Number(peer) };
+      return { type: changeTypes[type] ?? "update", peer };
     }),
     context: Buffer.from(context),
   };
 }
 
 function snapshotToWire({ data, index, members, term }: Snapshot): Draft<wire.Snapshot> {
-  const { autoLeave, learners, learnersNext, voters, votersOutgoing } = members;
-  return {
-    index: BigInt(index),
-    term: BigInt(term),
-    data,
-    autoLeave,
-    voters: voters.map(BigInt),
-    votersOutgoing: votersOutgoing.map(BigInt),
-    learners: learners.map(BigInt),
-    learnersNext: learnersNext.map(BigInt),
-  };
+  return { index, term, data, ...members };
 }
 
-function snapshotFromWire(snapshot: wire.Snapshot): Snapshot {
-  const { autoLeave, learners, learnersNext, voters, votersOutgoing } = snapshot;
-  return {
-    index: Number(snapshot.index),
-    term: Number(snapshot.term),
-    data: Buffer.from(snapshot.data),
-    members: {
-      voters: voters.map(Number),
-      votersOutgoing: votersOutgoing.map(Number),
-      learners: learners.map(Number),
-      learnersNext: learnersNext.map(Number),
-      autoLeave,
-    },
-  };
+function snapshotFromWire({ data, index, term, ...members }: wire.Snapshot): Snapshot {
+  return { index, term, data: Buffer.from(data), members };
 }

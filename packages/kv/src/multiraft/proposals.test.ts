@@ -66,8 +66,7 @@ test("proposals made while an entry is in flight form one following entry", () =
   withGroup(async ({ lastIndex, put }, node) => {
     const before = lastIndex();
     const first = put("a");
-    await Promise.resolve();
-    await Promise.resolve();
+    await node.life.env.clock.sleep(0);
     const later = ["b", "c", "d"].map((key) => put(key));
     await Promise.all([first, ...later]);
     assert.equal(lastIndex() - before, 2);

@@ -99,17 +99,18 @@ export class Proposals {
     });
   }
 
+  /** True if the queued proposals must not wait: they fill an entry, or Raft will reject them. */
+  get isUrgent(): boolean {
+    return this.#queuedBytes >= entryBytesMax || this.#node.status.role !== "leader";
+  }
+
   /**
-   * Passes the queued proposals to Raft, as one message per peer and one log write. While entries
-   * are in flight, proposals stay queued unless they fill an entry. A few large entries cost every
-   * peer less than many small ones, and a proposal waits only for the previous batch (Nagle's
-   * algorithm, RFC 896).
+   * While entries are in flight, proposals stay queued. A few large entries cost every peer less than
+   * many small ones, and a proposal waits only for the previous batch (Nagle's algorithm, RFC 896).
    */
-  flush(isAppending: boolean): void {
-    if (this.#queued.length === 0) return;
-    const { commit, lastIndex, role } = this.#node.status;
-    const isFree = !isAppending && commit === lastIndex;
-    if (isFree || role !== "leader" || this.#queuedBytes >= entryBytesMax) this.giveQueued();
+  get hasInFlight(): boolean {
+    const { commit, lastIndex } = this.#node.status;
+    return commit < lastIndex;
   }
 
   /** Called when applied entries are visible in the engine. Completes their proposals. */
@@ -154,7 +155,7 @@ export class Proposals {
     this.#queued = [];
   }
 
-  /** Passes the queued proposals to Raft now. */
+  /** Passes the queued proposals to Raft, as one message per peer and one log write. */
   giveQueued(): void {
     const { role, term } = this.#node.status;
     const isOfNow = (each: QueuedProposal) => role === "leader" && each.term === term;

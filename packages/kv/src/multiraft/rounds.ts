@@ -4,16 +4,19 @@
 //         ├─► appends ─► one synced write (log) ──► responses ─► groups, transport
 //         └─► committed entries ─► one write (data) ─► waiting callers
 //
-// While a write is in flight the next batch accumulates. Messages do not wait for it. Work that no
-// request waits for is delayed, so that several rounds share it: the appends to a follower that the
-// quorum does not need, and a follower's data writes.
+// A round runs after the IO events of a turn of the event loop, so the node pays for a frame, an fsync and
+// a data write once, however many groups are busy. While a write is in flight the next batch accumulates.
+// Work that no request waits for is delayed, so that several rounds share it: the appends to a follower
+// that the quorum does not need, and a follower's data writes.
 
 import type { Clock } from "@sampan/env";
-import { type Entry, type Message, noPeer } from "@sampan/raft";
+import { type Entry, type Message, noPeer, type PeerId } from "@sampan/raft";
+import type { AckTimes } from "./ack-times.ts";
 import { DelayedAppends } from "./delayed-appends.ts";
 import type { Group } from "./group.ts";
 import type { GroupEngines } from "./group-engines.ts";
 import type { GroupId } from "./group-records.ts";
+import { HeldProposals } from "./held-proposals.ts";
 import type { LogReader } from "./log-reader.ts";
 import type { SnapshotBudget } from "./snapshots/snapshot-budget.ts";
 import { StorageWork } from "./storage-work.ts";
@@ -23,6 +26,7 @@ export interface RoundsDeps {
   readonly engines: GroupEngines;
   /** The open groups. */
   readonly groups: ReadonlyMap<GroupId, Group>;
+  readonly ackTimes: AckTimes;
   readonly logReader: LogReader;
   readonly snapshotBudget: SnapshotBudget;
   readonly send: (group: GroupId, message: Message) => void;
@@ -38,42 +42,57 @@ export class Rounds {
   readonly storage: StorageWork;
   readonly #deps: RoundsDeps;
   readonly #appends: DelayedAppends;
+  readonly #held: HeldProposals;
   #due = new Set<Group>();
+  /** The responses to other peers. They wait for the next round, to share its frames. */
+  readonly #responses: { readonly group: GroupId; readonly message: Message }[] = [];
+  #isScheduled = false;
   #isStopped = false;
 
   constructor(deps: RoundsDeps) {
+    const { ackTimes, clock, engines, send } = deps;
     this.#deps = deps;
-    this.storage = new StorageWork(deps.clock, deps.engines, (group, message) =>
-      this.#deliverResponses(group, message),
-    );
-    this.#appends = new DelayedAppends(deps.clock, deps.send);
+    this.storage = new StorageWork(clock, engines, {
+      onDone: (group, message) => {
+        this.#deliverResponses(group, message);
+        if (group.node.hasReady || group.reads.hasPending || group.proposals.hasQueued) {
+          this.schedule(group);
+        }
+      },
+      onLogWritten: () => {
+        const hasWork = !this.#held.isEmpty || this.storage.hasWaitingAppends;
+        if (hasWork || this.#responses.length > 0) this.#scheduleRound();
+      },
+    });
+    this.#appends = new DelayedAppends(clock, ackTimes, send);
+    this.#held = new HeldProposals(clock, () => this.#scheduleRound());
   }
 
   /** Adds the group to the next round, unless it is closed. */
   schedule(group: Group): void {
     if (this.#deps.groups.get(group.id) !== group) return;
     this.#due.add(group);
-    if (this.#due.size > 1) return;
-    // Run in a microtask, so that the requests of all current callers are batched.
-    void Promise.resolve().then(() => this.run());
+    this.#scheduleRound();
   }
 
   cancel(group: Group): void {
     this.#due.delete(group);
+    this.#held.delete(group);
     this.hurry(group);
   }
 
   /** Starts the group's delayed work, because something now waits for it. */
   hurry(group: Group): void {
     this.#appends.flush(group);
-    if (group.works > group.appends) this.storage.startApplying();
+    this.storage.applyNow(group);
   }
 
   /** Starts all delayed work, and delays no more, because the engines are about to close. */
   stop(): void {
     this.#isStopped = true;
+    this.run();
     this.#appends.flushAll();
-    this.storage.startApplying();
+    this.storage.applyAllNow();
   }
 
   /** Runs a round now. */
@@ -82,30 +101,62 @@ export class Rounds {
     this.#due = new Set();
     if (this.#deps.engines.failure !== null) return;
     for (const group of due) {
-      group.proposals.flush(group.appends > 0);
-      while (group.node.hasReady) {
-        const { messages, readStates } = group.node.ready();
-        group.reads.confirm(readStates);
-        for (const message of messages) this.#dispatch(group, message);
-        if (group.responded.size > 0) group.responded.clear();
-      }
+      const { appends, proposals } = group;
+      if (!proposals.hasQueued) continue;
+      if (proposals.isUrgent) proposals.giveQueued();
+      else if (appends === 0 && !proposals.hasInFlight) this.#held.add(group);
+    }
+    for (const group of this.#held.release(this.storage.isWritingLog)) {
+      group.proposals.giveQueued();
+      due.add(group);
+    }
+    for (const group of due) {
+      while (group.node.hasReady) this.#handleReady(group);
       group.reads.complete(group.visibleIndex);
       if (group.storage.hasMissed) this.#deps.logReader.serve(group);
       group.storage.hasMissed = false;
     }
+    for (const { group, message } of this.#responses.splice(0)) this.#deps.send(group, message);
+    this.storage.startAppending();
+  }
+
+  #scheduleRound(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    const { clock } = this.#deps;
+    if (clock.afterIo === undefined) clock.timer(0, this.#runScheduled);
+    else clock.afterIo(this.#runScheduled);
+  }
+
+  readonly #runScheduled = (): void => {
+    this.#isScheduled = false;
+    this.run();
+  };
+
+  #handleReady(group: Group): void {
+    const { messages, readStates } = group.node.ready();
+    group.reads.confirm(readStates);
+    let beyondQuorum: readonly PeerId[] | null = null;
+    for (const message of messages) {
+      if (this.#isStopped || !mayAppendLater(group, message)) this.#dispatch(group, message);
+      else {
+        beyondQuorum ??= this.#appends.beyondQuorum(group);
+        if (beyondQuorum.includes(message.to)) this.#appends.delay(group, message);
+        else this.#appends.send(group, message);
+      }
+    }
+    if (group.responded.size > 0) group.responded.clear();
   }
 
   #dispatch(group: Group, message: Message): void {
     const { type } = message;
-    if (type === "storage-append") this.storage.append(group, message);
-    else if (type === "storage-apply") {
+    if (type === "storage-append") {
+      if (this.storage.append(group, message) === "done") this.#deliverResponses(group, message);
+    } else if (type === "storage-apply") {
       this.storage.apply(group, message, !this.#isStopped && mayApplyLater(group, message));
     } else if (type === "snapshot") void this.#sendSnapshot(group, message);
     else if (type === "heartbeat") this.#appends.send(group, group.withNeededIndex(message));
-    else if (!carriesOnlyCommit(group, message)) {
-      if (!this.#isStopped && isBeyondQuorum(group, message)) this.#appends.delay(group, message);
-      else this.#appends.send(group, message);
-    }
+    else if (!carriesOnlyCommit(group, message)) this.#appends.send(group, message);
   }
 
   async #sendSnapshot(group: Group, message: Message): Promise<void> {
@@ -126,9 +177,8 @@ export class Rounds {
   #deliverResponses(group: Group, message: Message): void {
     for (const response of message.responses) {
       if (response.to === group.node.status.id) group.node.step(response);
-      else this.#deps.send(group.id, response);
+      else this.#responses.push({ group: group.id, message: response });
     }
-    this.schedule(group);
   }
 }
 
@@ -150,20 +200,11 @@ function carriesOnlyCommit(
   return follower?.state === "replicate" && follower.next > lastIndex && to !== transferee;
 }
 
-/**
- * Returns true for an append of writes to a follower that has not acknowledged the last committed entry.
- * The peers that have are a quorum without it, and get the append at once. If one of them fails, this
- * follower is needed for the next commit, and is from then on served at once itself.
- */
-function isBeyondQuorum(
-  { applied, node, storage }: Group,
-  { entries, to, type }: Message,
-): boolean {
+/** Returns true for an append of writes that only their own commit could be waiting for. */
+function mayAppendLater({ applied, node, storage }: Group, { entries, type }: Message): boolean {
   if (type !== "append" || entries.length === 0) return false;
-  const { commit, progress, transferee } = node.status;
-  const follower = progress.get(to);
-  if (follower?.state !== "replicate" || follower.match >= commit || transferee !== noPeer)
-    return false;
+  const { commit, transferee } = node.status;
+  if (transferee !== noPeer) return false;
   return entries.every(isWrite) && !storage.mayChangeMembers(applied.index + 1, commit);
 }
 

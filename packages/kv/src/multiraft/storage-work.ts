@@ -6,7 +6,7 @@
 // the log replays the rest.
 
 import type { Clock, Timer } from "@sampan/env";
-import { entriesBytes, type Message, type Snapshot } from "@sampan/raft";
+import { type Entry, entriesBytes, type Message, newMessage, type Snapshot } from "@sampan/raft";
 import type { WriteBatch } from "../engine/engine.ts";
 import { createWriteBatch } from "../engine/write-batch.ts";
 import type { Group } from "./group.ts";
@@ -29,27 +29,40 @@ const applyDelayMs = 25;
 const delayedBytesMax = 32 * 1024;
 /** A write takes no further operations beyond this size. The engine copies it, and refuses a huge one. */
 const batchBytesMax = 16 * 1024 * 1024;
+const reusedBytesMax = 2 * 1024 * 1024;
+
+export interface StorageListener {
+  /** Must deliver the responses that the completed operation's message carries. */
+  readonly onDone: (group: Group, message: Message) => void;
+  /** Called after each log write. The next one begins with `startAppending`. */
+  readonly onLogWritten: () => void;
+}
 
 export class StorageWork {
   readonly #clock: Clock;
   readonly #engines: GroupEngines;
-  readonly #onDone: (group: Group, message: Message) => void;
-  readonly #appends: Queue = { waiting: [], isBusy: false };
-  readonly #applies: Queue = { waiting: [], isBusy: false };
+  readonly #listener: StorageListener;
+  readonly #appends = new Queue();
+  readonly #applies = new Queue();
+  /** The committed entries that may wait. They follow the group's entries in `#applies`. */
+  readonly #delayed = new Map<Group, [Message, ...Message[]]>();
   readonly #ingests = { begun: 0, ended: 0 };
   #applyTimer: Timer | null = null;
   #delayedBytes = 0;
   #hurryUntilMs = 0;
 
-  /** `onDone` must deliver the responses that the completed operation's message carries. */
-  constructor(
-    clock: Clock,
-    engines: GroupEngines,
-    onDone: (group: Group, message: Message) => void,
-  ) {
+  constructor(clock: Clock, engines: GroupEngines, listener: StorageListener) {
     this.#clock = clock;
     this.#engines = engines;
-    this.#onDone = onDone;
+    this.#listener = listener;
+  }
+
+  get isWritingLog(): boolean {
+    return this.#appends.isBusy;
+  }
+
+  get hasWaitingAppends(): boolean {
+    return this.#appends.waiting.length > 0;
   }
 
   /** The number of snapshots applied to the data, or null while one is being applied. */
@@ -67,57 +80,91 @@ export class StorageWork {
     return bytes;
   }
 
-  /** Queues a `storage-append` message. */
-  append(group: Group, message: Message): void {
-    const { snapshot } = message;
+  /**
+   * Queues a `storage-append` message. One that needs no write and follows no other, such as that of a
+   * new commit index, is done at once. The caller then delivers its responses.
+   */
+  append(group: Group, message: Message): "done" | "queued" {
+    const { entries, snapshot } = message;
+    const isEmpty = entries.length === 0 && snapshot === null;
+    if (isEmpty && group.appends === 0 && group.storage.takeCommit(hardStateOf(message))) {
+      return "done";
+    }
     const restored = snapshot === null ? null : this.#restore(group, snapshot);
     // `#append` awaits this promise and handles its failure.
     restored?.catch(() => undefined);
     group.works += 1;
     group.appends += 1;
     this.#appends.waiting.push({ group, message, restored });
-    if (!this.#appends.isBusy) void this.#drain(this.#appends, (works) => this.#append(works));
+    return "queued";
+  }
+
+  /** Writes the queued appends of all groups with one fsync, unless a write is in flight. */
+  startAppending(): void {
+    const queue = this.#appends;
+    if (queue.isBusy || queue.waiting.length === 0) return;
+    queue.isBusy = true;
+    void this.#engines
+      .guard(() => this.#append(queue.take()))
+      .then(() => {
+        queue.isBusy = false;
+        this.#listener.onLogWritten();
+      });
   }
 
   /** Queues a `storage-apply` message. If it may wait, later ones share its write. */
   apply(group: Group, message: Message, mayWait: boolean): void {
-    group.works += 1;
-    this.#applies.waiting.push({ group, message, restored: null });
-    if (mayWait) this.#delayedBytes += entriesBytes(message.entries);
-    const isUrgent = !mayWait || this.#clock.monotonic() < this.#hurryUntilMs;
-    if (isUrgent || this.#delayedBytes >= delayedBytesMax) this.startApplying();
-    else this.#applyTimer ??= this.#clock.timer(applyDelayMs, () => this.startApplying());
+    const earlier = this.#delayed.get(group);
+    if (earlier === undefined) {
+      group.works += 1;
+      this.#delayed.set(group, [message]);
+    } else earlier.push(message);
+    if (!mayWait || this.#clock.monotonic() < this.#hurryUntilMs) {
+      this.applyNow(group);
+      return;
+    }
+    this.#delayedBytes += entriesBytes(message.entries);
+    if (this.#delayedBytes >= delayedBytesMax) this.applyAllNow();
+    else this.#applyTimer ??= this.#clock.timer(applyDelayMs, () => this.applyAllNow());
   }
 
-  /** Like `startApplying`, also for the entries whose commit is still on its way. */
+  /** Like `applyAllNow`, also for the entries whose commit is still on its way. */
   hurry(): void {
     this.#hurryUntilMs = this.#clock.monotonic() + applyDelayMs;
-    this.startApplying();
+    this.applyAllNow();
   }
 
-  /** Applies the queued entries of all groups without further delay. */
-  startApplying(): void {
+  /** Applies the group's delayed entries without further delay. */
+  applyNow(group: Group): void {
+    const messages = this.#delayed.get(group);
+    if (messages === undefined) return;
+    this.#delayed.delete(group);
+    this.#applies.waiting.push({ group, message: joinApplies(messages), restored: null });
+    if (!this.#applies.isBusy) void this.#drainApplies();
+  }
+
+  applyAllNow(): void {
     this.#applyTimer?.cancel();
     this.#applyTimer = null;
     this.#delayedBytes = 0;
-    if (this.#applies.isBusy || this.#applies.waiting.length === 0) return;
-    void this.#drain(this.#applies, (works) => this.#apply(works));
+    for (const group of this.#delayed.keys()) this.applyNow(group);
   }
 
-  async #drain(queue: Queue, run: (works: readonly Work[]) => Promise<void>): Promise<void> {
+  async #drainApplies(): Promise<void> {
+    const queue = this.#applies;
     queue.isBusy = true;
     // Let the rest of the current round join the batch.
     await Promise.resolve();
     while (queue.waiting.length > 0) {
-      const works = takeBatch(queue);
-      await this.#engines.guard(() => run(works));
+      const works = queue.take();
+      await this.#engines.guard(() => this.#apply(works));
     }
     queue.isBusy = false;
   }
 
   #complete({ group, message }: Work): void {
     group.done();
-    this.#onDone(group, message);
+    this.#listener.onDone(group, message);
   }
 
   async #append(works: readonly Work[]): Promise<void> {
@@ -125,7 +172,7 @@ export class StorageWork {
       if (restored !== null) await restored;
       if (message.snapshot !== null) await this.#begin(group, message.snapshot);
     }
-    const batch = createWriteBatch();
+    const { batch } = this.#appends;
     const begunAt = new Map<Group, number>();
     for (const [at, { group, message }] of works.entries()) {
       if (message.snapshot !== null) begunAt.set(group, at);
@@ -138,6 +185,7 @@ export class StorageWork {
       work.group.storage.put(batch, entriesOf(work, at), hardStateOf(work.message));
     }
     if (batch.count > 0) await this.#engines.writeLog(batch, true);
+    this.#appends.clearBatch();
     for (const [at, work] of works.entries()) {
       const { group, message } = work;
       group.storage.written(entriesOf(work, at), hardStateOf(message));
@@ -181,11 +229,12 @@ export class StorageWork {
   }
 
   async #apply(works: readonly Work[]): Promise<void> {
-    const batch = createWriteBatch();
+    const { batch } = this.#applies;
     const applied = works.map((work) => this.#put(batch, work));
     const sync = works.some(({ group }) => group.machine.beginsGroups === true);
     const amend = works.find(({ group }) => group.machine.amend)?.group.machine.amend;
     if (batch.count > 0) await this.#engines.writeData(batch, sync, amend);
+    this.#applies.clearBatch();
     for (const [at, work] of works.entries()) {
       const done = applied[at] ?? [];
       work.group.visibleIndex = Math.max(work.group.visibleIndex, done.at(-1)?.entry.index ?? 0);
@@ -218,17 +267,37 @@ export class StorageWork {
 }
 
 /** Work that arrives while a batch runs forms the next batch. */
-interface Queue {
-  readonly waiting: Work[];
-  isBusy: boolean;
+class Queue {
+  readonly waiting: Work[] = [];
+  isBusy = false;
+  /** It is reused, because growing a new one copies its bytes, and new memory costs page faults. */
+  batch: WriteBatch = createWriteBatch();
+
+  take(): readonly Work[] {
+    const { waiting } = this;
+    let count = 0;
+    for (let bytes = 0; count < waiting.length && bytes < batchBytesMax; count++) {
+      bytes += entriesBytes(waiting[count]?.message.entries ?? []);
+    }
+    return waiting.splice(0, count);
+  }
+
+  clearBatch(): void {
+    if (this.batch.bytes > reusedBytesMax) this.batch = createWriteBatch();
+    else this.batch.clear();
+  }
 }
 
-function takeBatch({ waiting }: Queue): readonly Work[] {
-  let count = 0;
-  for (let bytes = 0; count < waiting.length && bytes < batchBytesMax; count++) {
-    bytes += entriesBytes(waiting[count]?.message.entries ?? []);
+function joinApplies(messages: readonly [Message, ...Message[]]): Message {
+  const [first] = messages;
+  if (messages.length === 1) return first;
+  const entries: Entry[] = [];
+  const responses: Message[] = [];
+  for (const message of messages) {
+    for (const entry of message.entries) entries.push(entry);
+    responses.push(...message.responses);
   }
-  return waiting.splice(0, count);
+  return newMessage(first.type, first.to, { from: first.from, entries, responses });
 }
 
 function hardStateOf({ commit, term, vote }: Message) {

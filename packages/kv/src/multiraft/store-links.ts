@@ -220,16 +220,20 @@ export class StoreLinks {
     sendPieces(await this.#deps.connect(store), ...stream);
 
   /** Calls `Watch` on a store. Rejects if the store does not respond. */
-  async ask(store: StoreId, question: Draft<WaitQuestion>): Promise<WaitAnswer> {
-    const opening = this.#asked.get(store) ?? this.#deps.connect(store);
+  async ask(store: StoreId, question: Draft<WaitQuestion>, mayRetry = true): Promise<WaitAnswer> {
+    const cached = this.#asked.get(store);
+    const opening = cached ?? this.#deps.connect(store);
     this.#asked.set(store, opening);
     try {
       const connection = await opening;
       return await connection.client(Replication).Watch(question);
     } catch (error) {
-      // The store's address may have changed, so reconnect on the next call.
       if (this.#asked.get(store) === opening) this.#asked.delete(store);
       opening.then((connection) => connection.close()).catch(() => undefined);
+      // The store may have restarted since the last call, also at another address.
+      if (mayRetry && cached !== undefined && this.#signal?.aborted !== true) {
+        return this.ask(store, question, false);
+      }
       throw error;
     }
   }

@@ -15,6 +15,7 @@ export type Draft<Value> = Value extends Uint8Array | string | number | bigint |
 
 export type Scalar =
   | "uint64"
+  | "uint53"
   | "int64"
   | "uint32"
   | "int32"

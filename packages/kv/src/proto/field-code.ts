@@ -24,6 +24,7 @@ const readers: Readonly<Record<Field["kind"], (name: string) => string>> = {
   bytes: () => "reader.view(reader.end(end))",
   string: () => "reader.string(reader.end(end))",
   uint64: () => "reader.uint64()",
+  uint53: () => "reader.uint53()",
   int64: () => "reader.int64()",
   uint32: () => "reader.varint32()",
   int32: () => "(reader.varint32() | 0)",
@@ -40,6 +41,7 @@ const writers: Readonly<Record<Field["kind"], (name: string) => string>> = {
   string: () =>
     "{ const before = writer.length; writer.string(part); writer.varint32(writer.length - before); }",
   uint64: () => "writer.varint64(part);",
+  uint53: () => "writer.varint53(part);",
   int64: () => "writer.varint64(part);",
   uint32: () => "writer.varint32(part);",
   int32: () => "writer.int32(part);",

@@ -15,6 +15,8 @@ export type Values<Table extends Declarations> = {
 const noBytes: Uint8Array = Buffer.alloc(0);
 
 export const uint64 = (number: number) => scalar<bigint>(number, "uint64", 0n);
+/** A `uint64` on the wire, for an ID or an index that is a number in memory. */
+export const uint53 = (number: number) => scalar<number>(number, "uint53", 0);
 export const int64 = (number: number) => scalar<bigint>(number, "int64", 0n);
 export const uint32 = (number: number) => scalar<number>(number, "uint32", 0);
 export const int32 = (number: number) => scalar<number>(number, "int32", 0);

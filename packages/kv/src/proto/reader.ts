@@ -74,6 +74,17 @@ export class WireReader {
     return scratch.getBigUint64(0, true);
   }
 
+  /** A value above 2^53 is rounded. */
+  uint53(): number {
+    const bytes = this.#bytes;
+    if ((bytes[this.offset] ?? 0x80) < 0x80 || (bytes[this.offset + 1] ?? 0x80) < 0x80) {
+      return this.varint32();
+    }
+    const low = this.#varintLow();
+    const high = scratch.getUint32(4, true);
+    return high === 0 ? low : high * 2 ** 32 + low;
+  }
+
   int64(): bigint {
     this.#readHalves();
     return scratch.getBigInt64(0, true);

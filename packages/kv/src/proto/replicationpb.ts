@@ -9,6 +9,7 @@ import {
   repeated,
   string,
   uint32,
+  uint53,
   uint64,
   type Values,
 } from "./field.ts";
@@ -16,7 +17,7 @@ import { message } from "./message.ts";
 import { Region } from "./metapb.ts";
 import { service, stream, unary } from "./service.ts";
 
-const memberChange = { type: enumeration(1), peer: uint64(2) };
+const memberChange = { type: enumeration(1), peer: uint53(2) };
 export interface MemberChange extends Values<typeof memberChange> {}
 export const MemberChange = message<MemberChange>("sampan.MemberChange", memberChange);
 
@@ -29,18 +30,18 @@ const confChange = {
 export interface ConfChange extends Values<typeof confChange> {}
 export const ConfChange = message<ConfChange>("sampan.ConfChange", confChange);
 
-const entry = { term: uint64(1), index: uint64(2), data: bytes(3), change: one(4, ConfChange) };
+const entry = { term: uint53(1), index: uint53(2), data: bytes(3), change: one(4, ConfChange) };
 export interface Entry extends Values<typeof entry> {}
 export const Entry = message<Entry>("sampan.Entry", entry);
 
 const snapshot = {
-  index: uint64(1),
-  term: uint64(2),
+  index: uint53(1),
+  term: uint53(2),
   data: bytes(3),
-  voters: repeated(uint64(4)),
-  votersOutgoing: repeated(uint64(5)),
-  learners: repeated(uint64(6)),
-  learnersNext: repeated(uint64(7)),
+  voters: repeated(uint53(4)),
+  votersOutgoing: repeated(uint53(5)),
+  learners: repeated(uint53(6)),
+  learnersNext: repeated(uint53(7)),
   autoLeave: bool(8),
 };
 export interface Snapshot extends Values<typeof snapshot> {}
@@ -122,19 +123,19 @@ export interface DiskGenerations extends Values<typeof diskGenerations> {}
 export const DiskGenerations = message<DiskGenerations>("sampan.DiskGenerations", diskGenerations);
 
 const groupMessage = {
-  group: uint64(1),
+  group: uint53(1),
   type: enumeration(2),
-  from: uint64(3),
-  to: uint64(4),
-  term: uint64(5),
-  logTerm: uint64(6),
-  index: uint64(7),
-  commit: uint64(8),
+  from: uint53(3),
+  to: uint53(4),
+  term: uint53(5),
+  logTerm: uint53(6),
+  index: uint53(7),
+  commit: uint53(8),
   entries: many(9, Entry),
   snapshot: one(10, Snapshot),
   reject: bool(11),
-  rejectHint: uint64(12),
-  context: uint64(13),
+  rejectHint: uint53(12),
+  context: uint53(13),
   /**
    * What the receiver needs to create a peer of the group. The group's owner defines the format.
    */

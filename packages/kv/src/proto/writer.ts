@@ -30,8 +30,8 @@ export class WireWriter {
   #partsBytes = 0;
 
   /**
-   * With `parts`, a message that outgrows the reused buffer is not copied into a larger one. Its parts
-   * are added to that list, the last one first, and `finish` returns only its beginning.
+   * With `parts`, a long value is not copied, nor is a message that outgrows the reused buffer. The parts
+   * are added to that list, the last one first, and `finish` returns only the message's beginning.
    *
    * With `spent`, the message may be in spare buffers. They are added to that list, and the caller can
    * recycle them once it has sent the message.
@@ -81,6 +81,12 @@ export class WireWriter {
     this.#varint(scratch.getUint32(0, true), scratch.getUint32(4, true));
   }
 
+  /** `value` must be a safe integer, and not negative. */
+  varint53(value: number): void {
+    this.#reserve(8);
+    this.#varint(value >>> 0, Math.floor(value / 2 ** 32));
+  }
+
   int32(value: number): void {
     this.#reserve(10);
     this.#varint(value >>> 0, value < 0 ? 0xffff_ffff : 0);
@@ -100,7 +106,7 @@ export class WireWriter {
   }
 
   bytes(value: Uint8Array): void {
-    if (value.length >= partBytes && this.#goesInParts(value.length)) {
+    if (value.length >= partBytes && this.#parts !== undefined) {
       this.#endPart(bytesFirst);
       this.#handOver(value);
       return;
@@ -131,7 +137,7 @@ export class WireWriter {
   }
 
   #goesInParts(count: number): boolean {
-    return this.#parts !== undefined && (this.#partsBytes > 0 || this.length + count > reusedBytes);
+    return this.#parts !== undefined && this.length + count > reusedBytes;
   }
 
   #endPart(nextBytes: number): void {
@@ -152,7 +158,7 @@ export class WireWriter {
   }
 
   #grow(count: number): void {
-    const written = this.length;
+    const written = this.#bytes.length - this.#start;
     // Leave space for the lengths and tags that precede a long value.
     const bytes = Math.max(this.#bytes.length * 2, written + count + bytesFirst);
     const spent = hasSpareSize(bytes) ? this.#spent : undefined;

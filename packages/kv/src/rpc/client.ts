@@ -16,8 +16,8 @@ import type { Method, Service } from "../proto/service.ts";
 import { type CallSource, Channels } from "./channels.ts";
 import { drained } from "./drained.ts";
 import { plainError } from "./lost-connection.ts";
+import type { PortAddress } from "./port.ts";
 import { methodsOf } from "./routes.ts";
-import type { RpcAddress } from "./server.ts";
 import { omitAddressesFromServerNames } from "./server-name.ts";
 
 export interface CallOptions {
@@ -39,7 +39,7 @@ export interface RpcConnection {
   client<Methods extends object>(service: Service<Methods>): Client<Methods>;
   /** True until the server accepts or refuses the connection. Absent in in-memory transports. */
   isConnecting?(): boolean;
-  /** Closes the connection. Calls in flight continue. */
+  /** Closes the connection. Calls in flight may continue. */
   close(): void;
 }
 
@@ -75,7 +75,7 @@ const retryBytesMax = 16 * 1024;
 
 /** Connects on the first call, and reconnects whenever the connection is lost. */
 export function connectRpc(
-  { host, port }: RpcAddress,
+  { host, port }: PortAddress,
   options: ConnectOptions = {},
 ): RpcConnection {
   // Everything that grpc-js logs is also thrown or returned here.

@@ -12,6 +12,7 @@ import { closeAfterGoaway, isClosing } from "./session-close.ts";
 export { messageBytesMax } from "./framing.ts";
 export { CallRefused } from "./handlers.ts";
 export { LargeRequests } from "./large-requests.ts";
+export { connectLink } from "./link.ts";
 export type { PortOptions, ServerIdentity } from "./port.ts";
 export { type Route, routes } from "./routes.ts";
 

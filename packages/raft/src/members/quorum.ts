@@ -17,9 +17,15 @@ export type Acked = (peer: PeerId) => Index | null;
 /** Returns Infinity if there are no voters, so an empty half of a configuration blocks nothing. */
 export function majorityIndex(voters: ReadonlySet<PeerId>, acked: Acked): Index {
   if (voters.size === 0) return Number.POSITIVE_INFINITY;
+  // This is an insertion sort, in descending order. For so few items, `sort` takes several times as long.
   const indexes: Index[] = [];
-  for (const peer of voters) indexes.push(acked(peer) ?? 0);
-  indexes.sort((one, other) => other - one);
+  for (const peer of voters) {
+    const index = acked(peer) ?? 0;
+    let at = indexes.length;
+    for (; at > 0 && (indexes[at - 1] as Index) < index; at--)
+      indexes[at] = indexes[at - 1] as Index;
+    indexes[at] = index;
+  }
   return indexes[Math.floor(voters.size / 2)] ?? 0;
 }
 

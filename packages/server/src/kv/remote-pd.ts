@@ -1,10 +1,11 @@
 // Connects a store to a remote placement driver (PD) and to the other stores of its cluster.
 
-import { type Env, IoError } from "@sampan/env";
+import { type Clock, type Env, IoError } from "@sampan/env";
 import { parseAddress } from "@sampan/env/parse";
 import { createGrpcTransport, createLockCleaner, openPdClient } from "@sampan/kv/client";
 import type { Engine } from "@sampan/kv/engine";
-import { type ConnectOptions, connectRpc, type RpcConnection } from "@sampan/kv/rpc/client";
+import { connectLink } from "@sampan/kv/rpc";
+import type { ConnectOptions, RpcConnection } from "@sampan/kv/rpc/client";
 import {
   type AgentDeps,
   type ApiVersion,
@@ -54,13 +55,14 @@ export function agentDepsOf(
 
 /** Connects to another store at the address that PD currently has for it. */
 export async function connectStore(
+  clock: Clock,
   placement: Pick<ClusterPlacement, "addressOf">,
   store: number,
   identity: KvIdentity | null,
 ): Promise<RpcConnection> {
   const parsed = parseAddress((await placement.addressOf(store)) ?? "");
   if (!parsed.ok) throw new IoError("unknown-store", `PD has no address for store ${store}`);
-  return connectRpc(parsed.value, tlsOf(identity));
+  return connectLink(clock, parsed.value, identity?.asClient() ?? null);
 }
 
 /** Returns the client with which the store resolves abandoned locks. `pd` is a list of addresses. */

@@ -38,6 +38,7 @@ import { keepClockHistory } from "../data-directory/clock-file.ts";
 import { type DataDirectoryOptions, openDataDirectory } from "../data-directory/data-directory.ts";
 import { closeNode } from "../kv/close-node.ts";
 import { createKvConsole, type KvConsole } from "../kv/console.ts";
+import { createCpuMeter } from "../kv/cpu-meter.ts";
 import { createDiskSpaceMonitor, type DiskSpaceMonitor, readSpareBytes } from "../kv/disk-space.ts";
 import { fenceOlderReleases } from "../kv/format-fence.ts";
 import { type HostPlace, withHostLabel } from "../kv/host/host-config.ts";
@@ -247,16 +248,23 @@ async function openNode(env: NodeEnv, node: Node, closers: Closers): Promise<Ope
     const logs = await openRocksEngine(env, {
       directory: logDirectory,
       cacheBytes: logCacheBytes,
+      isRaftLog: true,
       memtableBytes,
       spareBytes,
     });
     engines.push(logs);
     closers.add("Raft log engine", () => logs.close());
-    const connect = (id: number) => connectStore(cluster, id, identity);
+    const connect = (id: number) => connectStore(env.clock, cluster, id, identity);
+    const readCpu = createCpuMeter(env.clock);
     const beat: typeof cluster.beat = (id, _disk, ...health) => {
       const usage = usageOf(diskSpace, store);
       const catchingUpMs = BigInt(hasCaughtUp ? 0 : Math.round(env.clock.monotonic() - startedMs));
-      const report = usage && { ...usage, catchingUpMs, hasFailedTask: life.loopFailed };
+      const report = usage && {
+        ...usage,
+        ...readCpu(),
+        catchingUpMs,
+        hasFailedTask: life.loopFailed,
+      };
       return cluster.beat(id, report, ...health);
     };
     const logBytes = Math.min(spareBytes / 2, logBytesMax);
@@ -486,6 +494,7 @@ async function serveMember(
   const logs = await openRocksEngine(env, {
     directory: join(path, "raft"),
     cacheBytes: logCacheBytes,
+    isRaftLog: true,
   });
   closers.add("Raft log engine", () => logs.close());
   const placement = placementOf(config, 3);

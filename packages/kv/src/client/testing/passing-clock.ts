@@ -61,6 +61,7 @@ export function createPassingClock(real: Clock): PassingClock {
     });
 
   return {
+    ...real,
     now: () => real.now() + passedMs,
     monotonic,
     timer,

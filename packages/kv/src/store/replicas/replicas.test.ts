@@ -110,7 +110,7 @@ test("replicated regions: a new region's election does not wait for busy followe
     assert.ok(leader && parts.ok);
     const split = leader.split(first, parts.value);
     // The next entry tells the followers that the split is committed, and that more is to come.
-    while (leader.group(first.id)?.proposals.hasQueued) await Promise.resolve();
+    while (leader.group(first.id)?.proposals.hasQueued) await clock.sleep(0);
     const late = leader.write(first, createWriteBatch());
     await Promise.all([split, assert.rejects(late, { code: "stale-region" })]);
     await clock.sleep(15);

@@ -134,7 +134,7 @@ export class Replicas {
     const tables = parts.tables && createTableSender(env, parts.tables, this.#routes);
     this.#groups = new Groups(
       env,
-      { logs, data, send, healthOf, stateOf, onAwake, tables },
+      { logs, data, send, nodeOf: storeOf, healthOf, stateOf, onAwake, tables },
       options,
     );
   }
