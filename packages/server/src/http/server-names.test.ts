@@ -15,6 +15,7 @@ import { after, type TestContext, test } from "node:test";
 import type { Server, TLSSocket } from "node:tls";
 import { createNodeEnv } from "@sampan/env/node";
 import { health } from "@sampan/kv/proto";
+import { connectLink } from "@sampan/kv/rpc";
 import { connectRpc } from "@sampan/kv/rpc/client";
 import { openConnection } from "@sampan/oci/remote";
 import { createTracer } from "../tracing/opentelemetry.ts";
@@ -64,18 +65,27 @@ test("traces reach a gRPC collector at an IP address", async (t) => {
   deepEqual(names, [false]);
 });
 
-test("the store's client sends only a host name, and verifies an address", async (t) => {
-  const call = async (host: string, address = host) => {
-    const { names, port } = await listen(t, grpcServer(), address);
-    const connection = connectRpc({ host, port }, { tls: { authorities: Buffer.from(cert) } });
-    t.after(() => connection.close());
-    await connection.client(health.Health).Check({});
-    return names;
-  };
-  deepEqual(await call(covered), [false]);
-  deepEqual(await call("localhost", covered), ["localhost"]);
-  await rejects(call(uncovered), mismatch);
-});
+const tls = { authorities: Buffer.from(cert) };
+const { clock } = createNodeEnv({ service: "test", log: { level: "error", format: "json" } });
+const clients = {
+  "the store's client": (host: string, port: number) => connectRpc({ host, port }, { tls }),
+  "a link between stores": (host: string, port: number) => connectLink(clock, { host, port }, tls),
+};
+
+for (const [name, connect] of Object.entries(clients)) {
+  test(`${name} sends only a host name, and verifies an address`, async (t) => {
+    const call = async (host: string, address = host) => {
+      const { names, port } = await listen(t, grpcServer(), address);
+      const connection = connect(host, port);
+      t.after(() => connection.close());
+      await connection.client(health.Health).Check({});
+      return names;
+    };
+    deepEqual(await call(covered), [false]);
+    deepEqual(await call("localhost", covered), ["localhost"]);
+    await rejects(call(uncovered), mismatch);
+  });
+}
 
 test("a relayed connection verifies the address of an HTTPS proxy, and does not send it", async (t) => {
   const { lookup } = dns;

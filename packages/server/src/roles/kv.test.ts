@@ -9,6 +9,7 @@ import { test } from "node:test";
 import { connect as connectTls } from "node:tls";
 import { createNodeEnv } from "@sampan/env/node";
 import { health, pdpb, tikvpb } from "@sampan/kv/proto";
+import { connectLink } from "@sampan/kv/rpc";
 import { connectRpc, type RpcConnection, type TlsIdentity } from "@sampan/kv/rpc/client";
 import { readFlags } from "../config/config.ts";
 import { kvSettings, resolveKvConfig } from "../config/kv-config.ts";
@@ -288,10 +289,12 @@ test("kv: with authorities both ports are open to those alone who have a certifi
   };
   const authorities = Buffer.from(server.certificate);
   const own = { certificate: Buffer.from(client.certificate), key: Buffer.from(client.key) };
-  const ask = async (address: string, tls: TlsIdentity | null) => {
+  const ask = async (address: string, tls: TlsIdentity | null, isLink = false) => {
     const url = new URL(`http://${address}`);
     const place = { host: url.hostname, port: Number(url.port) };
-    const connection = connectRpc(place, tls === null ? {} : { tls });
+    const connection = isLink
+      ? connectLink(env.clock, place, tls)
+      : connectRpc(place, tls === null ? {} : { tls });
     try {
       return await connection.client(health.Health).Check({});
     } finally {
@@ -303,9 +306,11 @@ test("kv: with authorities both ports are open to those alone who have a certifi
       join(root, "data"),
       async (ready) => {
         for (const address of [ready.pd, ready.store]) {
-          assert.equal((await ask(address, { authorities, own })).status, 1);
-          await assert.rejects(ask(address, { authorities }), "without a certificate");
-          await assert.rejects(ask(address, null), "without TLS");
+          for (const isLink of [false, true]) {
+            assert.equal((await ask(address, { authorities, own }, isLink)).status, 1);
+            await assert.rejects(ask(address, { authorities }, isLink), "without a certificate");
+            await assert.rejects(ask(address, null, isLink), "without TLS");
+          }
           // Go's HTTP client offers both protocols, and HTTP/2 would reach only gRPC.
           const socket = connectTls(Number(address.split(":")[1]), "127.0.0.1", {
             ca: authorities,
