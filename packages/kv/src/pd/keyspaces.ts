@@ -128,3 +128,8 @@ export async function openKeyspaces(engine: Engine): Promise<Keyspaces> {
     stored.map((keyspace) => ({ ...keyspace, id: keyspace.id ?? 0 })),
   );
 }
+
+/** Clients send a number above any ID for "no keyspace". */
+export function isKeyspaceId(id: number | null | undefined): boolean {
+  return id != null && id <= idMax;
+}

@@ -6,18 +6,20 @@ import {
   bool,
   bytes,
   enumeration,
+  harmless,
   int32,
   int64,
   many,
   member,
   one,
+  refused,
   string,
   uint64,
   type Values,
 } from "./field.ts";
 import { KeyRange } from "./kvrpcpb/context.ts";
 import { KeyError } from "./kvrpcpb/key-error.ts";
-import { message } from "./message.ts";
+import { message, strictMessage } from "./message.ts";
 import { service, stream } from "./service.ts";
 
 export const CompressionType = { unknown: 0, lz4: 1, snappy: 2, zstd: 3 } as const;
@@ -31,7 +33,7 @@ export const EncryptionMethod = {
 
 const local = { path: string(1) };
 export interface Local extends Values<typeof local> {}
-export const Local = message<Local>("backup.Local", local);
+export const Local = strictMessage<Local>("backup.Local", local);
 
 const s3 = {
   endpoint: string(1),
@@ -47,14 +49,28 @@ const s3 = {
   sseKmsKeyId: string(11),
   roleArn: string(12),
   sessionToken: string(15),
+  externalId: harmless(13, "It applies only with a role, which is refused."),
+  objectLockEnabled: harmless(
+    14,
+    "It asks for a checksum. A bucket that misses one refuses the upload.",
+  ),
+  provider: harmless(16, "BR derives the other fields from it, and TiKV ignores it too."),
+  profile: harmless(17, "BR derives the other fields from it, and TiKV ignores it too."),
 };
 export interface S3 extends Values<typeof s3> {}
-export const S3 = message<S3>("backup.S3", s3);
+export const S3 = strictMessage<S3>("backup.S3", s3);
+
+const otherStorage = "The request then has no supported storage, and fails with the list of those.";
 
 /** Both are null for any other kind of storage. */
 const storageBackend = {
   local: one(2, Local),
   s3: one(3, S3),
+  noop: harmless(1, otherStorage),
+  gcs: harmless(4, otherStorage),
+  cloudDynamic: harmless(5, otherStorage),
+  hdfs: harmless(6, otherStorage),
+  azureBlobStorage: harmless(7, otherStorage),
 };
 export interface StorageBackend extends Values<typeof storageBackend> {}
 export const StorageBackend = message<StorageBackend>("backup.StorageBackend", storageBackend);
@@ -64,7 +80,7 @@ const cipherInfo = {
   cipherKey: bytes(2),
 };
 export interface CipherInfo extends Values<typeof cipherInfo> {}
-export const CipherInfo = message<CipherInfo>("backup.CipherInfo", cipherInfo);
+export const CipherInfo = strictMessage<CipherInfo>("backup.CipherInfo", cipherInfo);
 
 const backupRequest = {
   clusterId: uint64(1),
@@ -85,9 +101,15 @@ const backupRequest = {
   cipherInfo: one(14, CipherInfo),
   dstApiVersion: enumeration(15),
   subRanges: many(16, KeyRange),
+  concurrency: harmless(8, "The store chooses its own."),
+  replicaRead: refused(17),
+  mode: refused(18),
+  sortedSubRangesGroups: refused(21),
+  uniqueId: harmless(19, "It belongs to the mode that copies files, which is refused."),
+  context: harmless(20, "It carries only a label and a resource group."),
 };
 export interface BackupRequest extends Values<typeof backupRequest> {}
-export const BackupRequest = message<BackupRequest>("backup.BackupRequest", backupRequest);
+export const BackupRequest = strictMessage<BackupRequest>("backup.BackupRequest", backupRequest);
 
 const file = {
   name: string(1),
@@ -186,7 +208,7 @@ export const StreamBackupError = message<StreamBackupError>(
 const fileEncryptionInfo = {
   /** One of these two is present, and names the kind of key. Neither contains a usable key. */
   plainTextDataKey: member(bytes(1)),
-  masterKeyBased: member(bytes(2)),
+  masterKeyBased: harmless(member(bytes(2)), "A file without a plain key is refused."),
   encryptionMethod: enumeration(3),
   fileIv: bytes(4),
   /** The SHA-256 of the stored bytes. */

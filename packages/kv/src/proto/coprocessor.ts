@@ -1,9 +1,19 @@
 // The envelope of a coprocessor request. Its `data` is one of the messages in tipb.ts.
 
 import * as errorpb from "./errorpb.ts";
-import { bytes, int64, many, one, string, uint64, type Values } from "./field.ts";
+import {
+  bytes,
+  harmless,
+  int64,
+  many,
+  one,
+  refused,
+  string,
+  uint64,
+  type Values,
+} from "./field.ts";
 import { Context, LockInfo } from "./kvrpcpb.ts";
-import { message } from "./message.ts";
+import { message, strictMessage } from "./message.ts";
 import * as metapb from "./metapb.ts";
 
 export const RequestType = { dag: 103n, analyze: 104n, checksum: 105n } as const;
@@ -13,7 +23,7 @@ const keyRange = {
   end: bytes(2),
 };
 export interface KeyRange extends Values<typeof keyRange> {}
-export const KeyRange = message<KeyRange>("coprocessor.KeyRange", keyRange);
+export const KeyRange = strictMessage<KeyRange>("coprocessor.KeyRange", keyRange);
 
 const storeBatchTask = {
   regionId: uint64(1),
@@ -21,10 +31,19 @@ const storeBatchTask = {
   peer: one(3, metapb.Peer),
   ranges: many(4, KeyRange),
   taskId: uint64(5),
+  versionedRanges: refused(6),
+  bucketsVersion: harmless(7, "Regions have no buckets."),
 };
 export interface StoreBatchTask extends Values<typeof storeBatchTask> {}
 /** The same request, for another region of the store. */
-export const StoreBatchTask = message<StoreBatchTask>("coprocessor.StoreBatchTask", storeBatchTask);
+export const StoreBatchTask = strictMessage<StoreBatchTask>(
+  "coprocessor.StoreBatchTask",
+  storeBatchTask,
+);
+
+const uncached = "The store always returns the rows, and never marks them as cacheable.";
+
+const diagnostic = "It only asks for traces, or labels logs.";
 
 const request = {
   context: one(1, Context),
@@ -34,9 +53,24 @@ const request = {
   startTs: uint64(7),
   pagingSize: uint64(10),
   tasks: many(11, StoreBatchTask),
+  isCacheEnabled: harmless(5, uncached),
+  cacheIfMatchVersion: harmless(6, uncached),
+  schemaVer: harmless(8, "It is for stores that keep a schema. The plan describes its columns."),
+  isTraceEnabled: harmless(9, diagnostic),
+  connectionId: harmless(12, diagnostic),
+  connectionAlias: harmless(13, diagnostic),
+  tableShardInfos: refused(14),
+  versionedRanges: refused(15),
+  maxKeysRead: harmless(16, "It permits an early stop. TiDB enforces the limit itself."),
+  pagingSizeBytes: harmless(17, "It permits shorter pages."),
+  allowBatchTaskDataMerge: harmless(
+    18,
+    "It permits merged results, and clients accept separate ones too.",
+  ),
+  executeBatchTasksSerially: harmless(19, "The tasks always run one at a time."),
 };
 export interface Request extends Values<typeof request> {}
-export const Request = message<Request>("coprocessor.Request", request);
+export const Request = strictMessage<Request>("coprocessor.Request", request);
 
 const timeDetail = {
   waitWallTimeMs: uint64(1),

@@ -1,6 +1,16 @@
 // PD's keyspace service. A client loads its keyspace by name at startup.
 
-import { enumeration, int64, many, member, one, string, uint32, type Values } from "./field.ts";
+import {
+  enumeration,
+  int64,
+  many,
+  member,
+  one,
+  refused,
+  string,
+  uint32,
+  type Values,
+} from "./field.ts";
 import { message } from "./message.ts";
 import { RequestHeader, ResponseHeader } from "./pdpb/header.ts";
 import { service, unary } from "./service.ts";
@@ -33,6 +43,7 @@ export const KeyspaceMeta = message<KeyspaceMeta>("keyspacepb.KeyspaceMeta", key
 const loadKeyspaceRequest = {
   header: one(1, RequestHeader),
   name: string(2),
+  namespace: refused(3),
 };
 export interface LoadKeyspaceRequest extends Values<typeof loadKeyspaceRequest> {}
 export const LoadKeyspaceRequest = message<LoadKeyspaceRequest>(
@@ -53,6 +64,7 @@ export const LoadKeyspaceResponse = message<LoadKeyspaceResponse>(
 const loadKeyspaceByIdRequest = {
   header: one(1, RequestHeader),
   id: uint32(2),
+  keyspaceIdentity: refused(3),
 };
 export interface LoadKeyspaceByIDRequest extends Values<typeof loadKeyspaceByIdRequest> {}
 export const LoadKeyspaceByIDRequest = message<LoadKeyspaceByIDRequest>(
@@ -65,6 +77,8 @@ const getAllKeyspacesRequest = {
   startId: uint32(2),
   /** Zero means all. */
   limit: uint32(3),
+  namespace: refused(4),
+  startKeyspaceIdentity: refused(5),
 };
 export interface GetAllKeyspacesRequest extends Values<typeof getAllKeyspacesRequest> {}
 export const GetAllKeyspacesRequest = message<GetAllKeyspacesRequest>(

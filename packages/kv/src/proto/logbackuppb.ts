@@ -1,7 +1,7 @@
 // TiKV's log backup service, from which TiDB learns how far each region has been saved.
 
 import { RegionError } from "./errorpb.ts";
-import { bytes, many, one, string, uint64, type Values } from "./field.ts";
+import { bytes, harmless, many, one, string, uint64, type Values } from "./field.ts";
 import { message } from "./message.ts";
 import { service, stream, unary } from "./service.ts";
 
@@ -41,7 +41,7 @@ const flushEvent = { startKey: bytes(1), endKey: bytes(2), checkpoint: uint64(3)
 export interface FlushEvent extends Values<typeof flushEvent> {}
 export const FlushEvent = message<FlushEvent>("logbackup.FlushEvent", flushEvent);
 
-const subscribeFlushEventRequest = { clientId: string(1) };
+const subscribeFlushEventRequest = { clientId: harmless(string(1), "It only labels logs.") };
 export interface SubscribeFlushEventRequest extends Values<typeof subscribeFlushEventRequest> {}
 export const SubscribeFlushEventRequest = message<SubscribeFlushEventRequest>(
   "logbackup.SubscribeFlushEventRequest",

@@ -26,12 +26,12 @@ function refuse(name: string, bytes: () => Buffer, why: RegExp): void {
 
 test("unknown fields are skipped, whatever their wire type", () => {
   const unknown = "a03e 8101  a13e 0102030405060708  a23e 02 ffff  a53e 01020304";
-  const range = read(kvrpcpb.KeyRange, hex(`${unknown} 0a 01 61 ${unknown} 12 01 62 ${unknown}`));
+  const range = read(pdpb.KeyRange, hex(`${unknown} 0a 01 61 ${unknown} 12 01 62 ${unknown}`));
   assert.deepEqual(range, { startKey: Buffer.from("a"), endKey: Buffer.from("b") });
 });
 
 test("a known field of another wire type is skipped", () => {
-  const range = read(kvrpcpb.KeyRange, hex("08 05 12 01 62"));
+  const range = read(pdpb.KeyRange, hex("08 05 12 01 62"));
   assert.deepEqual(range, { startKey: Buffer.alloc(0), endKey: Buffer.from("b") });
 });
 

@@ -59,7 +59,7 @@ export function recursive<Value>(name: string, target: () => Message<Value>): Me
 }
 
 /** A oneof's value: the member's name and its message. */
-export type Choice<Table extends Fields> = {
+export type Choice<Table extends Declarations> = {
   readonly [Name in keyof Table]: Table[Name] extends Field<infer Value>
     ? { readonly type: Name; readonly value: NonNullable<Value> }
     : never;
@@ -68,7 +68,7 @@ export type Choice<Table extends Fields> = {
 /**
  * Defines a message that is a single oneof of messages. It decodes to null if no member is known.
  */
-export function choice<Table extends Fields>(
+export function choice<Table extends Declarations>(
   name: string,
   fields: Table,
 ): Message<Choice<Table> | null> {

@@ -6,6 +6,7 @@ import {
   bool,
   bytes,
   enumeration,
+  harmless,
   int64,
   many,
   one,
@@ -13,7 +14,7 @@ import {
   uint64,
   type Values,
 } from "./field.ts";
-import { message } from "./message.ts";
+import { message, strictMessage } from "./message.ts";
 import { service, stream, unary } from "./service.ts";
 
 export const ErrorType = { ok: 0, unknown: 1, dataCompacted: 2 } as const;
@@ -29,9 +30,17 @@ export const ResponseHeader = message<ResponseHeader>(
   responseHeader,
 );
 
-const getRequest = { key: bytes(2), rangeEnd: bytes(3), limit: int64(4), revision: int64(5) };
+const unchecked = "It names the caller and its cluster, which TiKV's PD does not check either.";
+
+const getRequest = {
+  key: bytes(2),
+  rangeEnd: bytes(3),
+  limit: int64(4),
+  revision: int64(5),
+  header: harmless(1, unchecked),
+};
 export interface GetRequest extends Values<typeof getRequest> {}
-export const GetRequest = message<GetRequest>("meta_storagepb.GetRequest", getRequest);
+export const GetRequest = strictMessage<GetRequest>("meta_storagepb.GetRequest", getRequest);
 
 const getResponse = {
   header: one(1, ResponseHeader),
@@ -42,17 +51,31 @@ const getResponse = {
 export interface GetResponse extends Values<typeof getResponse> {}
 export const GetResponse = message<GetResponse>("meta_storagepb.GetResponse", getResponse);
 
-const putRequest = { key: bytes(2), value: bytes(3), lease: int64(4), prevKv: bool(5) };
+const putRequest = {
+  key: bytes(2),
+  value: bytes(3),
+  lease: int64(4),
+  prevKv: bool(5),
+  header: harmless(1, unchecked),
+};
 export interface PutRequest extends Values<typeof putRequest> {}
-export const PutRequest = message<PutRequest>("meta_storagepb.PutRequest", putRequest);
+export const PutRequest = strictMessage<PutRequest>("meta_storagepb.PutRequest", putRequest);
 
 const putResponse = { header: one(1, ResponseHeader), prevKv: one(2, KeyValue) };
 export interface PutResponse extends Values<typeof putResponse> {}
 export const PutResponse = message<PutResponse>("meta_storagepb.PutResponse", putResponse);
 
-const deleteRequest = { key: bytes(2), rangeEnd: bytes(3), prevKv: bool(4) };
+const deleteRequest = {
+  key: bytes(2),
+  rangeEnd: bytes(3),
+  prevKv: bool(4),
+  header: harmless(1, unchecked),
+};
 export interface DeleteRequest extends Values<typeof deleteRequest> {}
-export const DeleteRequest = message<DeleteRequest>("meta_storagepb.DeleteRequest", deleteRequest);
+export const DeleteRequest = strictMessage<DeleteRequest>(
+  "meta_storagepb.DeleteRequest",
+  deleteRequest,
+);
 
 const deleteResponse = {
   header: one(1, ResponseHeader),
@@ -70,9 +93,13 @@ const watchRequest = {
   rangeEnd: bytes(3),
   startRevision: int64(4),
   prevKv: bool(5),
+  header: harmless(1, unchecked),
 };
 export interface WatchRequest extends Values<typeof watchRequest> {}
-export const WatchRequest = message<WatchRequest>("meta_storagepb.WatchRequest", watchRequest);
+export const WatchRequest = strictMessage<WatchRequest>(
+  "meta_storagepb.WatchRequest",
+  watchRequest,
+);
 
 const watchResponse = {
   header: one(1, ResponseHeader),

@@ -4,6 +4,7 @@ import {
   bool,
   bytes,
   enumeration,
+  harmless,
   int64,
   many,
   one,
@@ -41,6 +42,8 @@ const storeLabel = {
 export interface StoreLabel extends Values<typeof storeLabel> {}
 export const StoreLabel = message<StoreLabel>("metapb.StoreLabel", storeLabel);
 
+const unsent = "Only Sampan's stores can join, and they do not send it.";
+
 const store = {
   id: uint64(1),
   address: string(2),
@@ -49,9 +52,9 @@ const store = {
   version: string(5),
   peerAddress: string(6),
   statusAddress: string(7),
-  gitHash: string(8),
+  gitHash: harmless(string(8), unsent),
   startTimestamp: int64(9),
-  deployPath: string(10),
+  deployPath: harmless(string(10), unsent),
   lastHeartbeat: int64(11),
   physicallyDestroyed: bool(12),
   nodeState: enumeration(13),
@@ -72,7 +75,7 @@ const peer = {
   id: uint64(1),
   storeId: uint64(2),
   role: enumeration(3),
-  isWitness: bool(4),
+  isWitness: harmless(bool(4), "There are no witnesses, and a peer is found by its ID."),
 };
 export interface Peer extends Values<typeof peer> {}
 export const Peer = message<Peer>("metapb.Peer", peer);
@@ -85,6 +88,7 @@ const region = {
   peers: many(5, Peer),
   isInFlashback: bool(7),
   flashbackStartTs: uint64(8),
+  encryptionMeta: harmless(6, "It belongs to the records that TiKV's PD stores."),
 };
 export interface Region extends Values<typeof region> {}
 export const Region = message<Region>("metapb.Region", region);

@@ -5,16 +5,19 @@ import {
   bool,
   double,
   enumeration,
+  harmless,
   int64,
   many,
+  member,
   one,
+  refused,
   repeated,
   string,
   uint32,
   uint64,
   type Values,
 } from "./field.ts";
-import { message } from "./message.ts";
+import { message, strictMessage } from "./message.ts";
 import { service, stream, unary } from "./service.ts";
 
 export const GroupMode = { unknown: 0, requestUnits: 1, raw: 2 } as const;
@@ -27,7 +30,7 @@ const tokenLimitSettings = {
   fillRate: uint64(1),
   /** Positive: the bucket's capacity. Zero: it has none. Negative: the group has no limit. */
   burstLimit: int64(2),
-  maxTokens: double(3),
+  maxTokens: harmless(double(3), "It is stored. The burst limit bounds a bucket."),
 };
 export interface TokenLimitSettings extends Values<typeof tokenLimitSettings> {}
 export const TokenLimitSettings = message<TokenLimitSettings>(
@@ -37,7 +40,7 @@ export const TokenLimitSettings = message<TokenLimitSettings>(
 
 const tokenBucket = {
   settings: one(1, TokenLimitSettings),
-  tokens: double(2),
+  tokens: harmless(double(2), "It is stored. A bucket fills at its rate."),
 };
 export interface TokenBucket extends Values<typeof tokenBucket> {}
 export const TokenBucket = message<TokenBucket>("resource_manager.TokenBucket", tokenBucket);
@@ -88,21 +91,48 @@ export const BackgroundSettings = message<BackgroundSettings>(
   backgroundSettings,
 );
 
+const forMetrics = "It is only for metrics. Limits count request units.";
+
 const consumption = {
   rru: double(1),
   wru: double(2),
+  readBytes: harmless(3, forMetrics),
+  writeBytes: harmless(4, forMetrics),
+  totalCpuTimeMs: harmless(5, forMetrics),
+  sqlLayerCpuTimeMs: harmless(6, forMetrics),
+  kvReadRpcCount: harmless(7, forMetrics),
+  kvWriteRpcCount: harmless(8, forMetrics),
+  readCrossAzTrafficBytes: harmless(9, forMetrics),
+  writeCrossAzTrafficBytes: harmless(10, forMetrics),
+  tikvRUV2: harmless(11, forMetrics),
+  tidbRUV2: harmless(12, forMetrics),
+  tiflashRUV2: harmless(13, forMetrics),
 };
 export interface Consumption extends Values<typeof consumption> {}
 export const Consumption = message<Consumption>("resource_manager.Consumption", consumption);
+
+const keyspaceIdValue = { value: member(uint32(1)), keyspaceIdentity: refused(2) };
+export interface KeyspaceIDValue extends Values<typeof keyspaceIdValue> {}
+const KeyspaceIDValue = strictMessage<KeyspaceIDValue>(
+  "resource_manager.KeyspaceIDValue",
+  keyspaceIdValue,
+);
+
+const sharedGroups = "All keyspaces use the same groups.";
 
 const resourceGroup = {
   name: string(1),
   mode: enumeration(2),
   ruSettings: one(3, GroupRequestUnitSettings),
-  priority: uint32(5),
-  runawaySettings: one(6, RunawaySettings),
-  backgroundSettings: one(7, BackgroundSettings),
-  ruStats: one(8, Consumption),
+  priority: harmless(uint32(5), "It is stored, and affects only when requests run."),
+  runawaySettings: harmless(one(6, RunawaySettings), "PD stores it for TiDB, which applies it."),
+  backgroundSettings: harmless(
+    one(7, BackgroundSettings),
+    "It is stored, and affects only when requests run.",
+  ),
+  ruStats: harmless(one(8, Consumption), "Only responses have it."),
+  rawResourceSettings: refused(4),
+  keyspaceId: one(9, KeyspaceIDValue),
 };
 export interface ResourceGroup extends Values<typeof resourceGroup> {}
 export const ResourceGroup = message<ResourceGroup>(
@@ -112,6 +142,7 @@ export const ResourceGroup = message<ResourceGroup>(
 
 const listResourceGroupsRequest = {
   withRuStats: bool(1),
+  keyspaceId: harmless(2, sharedGroups),
 };
 export interface ListResourceGroupsRequest extends Values<typeof listResourceGroupsRequest> {}
 export const ListResourceGroupsRequest = message<ListResourceGroupsRequest>(
@@ -132,6 +163,7 @@ export const ListResourceGroupsResponse = message<ListResourceGroupsResponse>(
 const getResourceGroupRequest = {
   resourceGroupName: string(1),
   withRuStats: bool(2),
+  keyspaceId: harmless(3, sharedGroups),
 };
 export interface GetResourceGroupRequest extends Values<typeof getResourceGroupRequest> {}
 export const GetResourceGroupRequest = message<GetResourceGroupRequest>(
@@ -153,7 +185,7 @@ const putResourceGroupRequest = {
   group: one(1, ResourceGroup),
 };
 export interface PutResourceGroupRequest extends Values<typeof putResourceGroupRequest> {}
-export const PutResourceGroupRequest = message<PutResourceGroupRequest>(
+export const PutResourceGroupRequest = strictMessage<PutResourceGroupRequest>(
   "resource_manager.PutResourceGroupRequest",
   putResourceGroupRequest,
 );
@@ -170,9 +202,10 @@ export const PutResourceGroupResponse = message<PutResourceGroupResponse>(
 
 const deleteResourceGroupRequest = {
   resourceGroupName: string(1),
+  keyspaceId: one(2, KeyspaceIDValue),
 };
 export interface DeleteResourceGroupRequest extends Values<typeof deleteResourceGroupRequest> {}
-export const DeleteResourceGroupRequest = message<DeleteResourceGroupRequest>(
+export const DeleteResourceGroupRequest = strictMessage<DeleteResourceGroupRequest>(
   "resource_manager.DeleteResourceGroupRequest",
   deleteResourceGroupRequest,
 );
@@ -211,6 +244,9 @@ const tokenBucketRequest = {
   ruItems: one(2, RequestRU),
   consumptionSinceLastRequest: one(4, Consumption),
   isBackground: bool(5),
+  keyspaceId: harmless(7, sharedGroups),
+  rawResourceItems: refused(3),
+  isTiflash: harmless(6, "It only labels metrics."),
 };
 export interface TokenBucketRequest extends Values<typeof tokenBucketRequest> {}
 export const TokenBucketRequest = message<TokenBucketRequest>(

@@ -5,12 +5,15 @@ import * as chunkpb from "./chunkpb.ts";
 import type { Message } from "./codec.ts";
 import * as coprocessor from "./coprocessor.ts";
 import { orEncoded } from "./encoded.ts";
-import { many, one, repeated, uint64, type Values } from "./field.ts";
+import { harmless, many, one, repeated, uint64, type Values } from "./field.ts";
 import * as kvrpcpb from "./kvrpcpb.ts";
 import { type Choice, choice, message } from "./message.ts";
 import { service, stream, unary } from "./service.ts";
 
-const batchCommandsEmptyRequest = { testId: uint64(1), delayTime: uint64(2) };
+const batchCommandsEmptyRequest = {
+  testId: uint64(1),
+  delayTime: harmless(uint64(2), "It delays the response, for tests of TiKV's clients."),
+};
 export interface BatchCommandsEmptyRequest extends Values<typeof batchCommandsEmptyRequest> {}
 export const BatchCommandsEmptyRequest = message<BatchCommandsEmptyRequest>(
   "tikvpb.BatchCommandsEmptyRequest",
@@ -29,6 +32,7 @@ const commandRequest = {
   scan: one(2, kvrpcpb.ScanRequest),
   prewrite: one(3, kvrpcpb.PrewriteRequest),
   commit: one(4, kvrpcpb.CommitRequest),
+  import: harmless(5, "It gets the empty response of an unknown command, which clients report."),
   cleanup: one(6, kvrpcpb.CleanupRequest),
   batchGet: one(7, kvrpcpb.BatchGetRequest),
   batchRollback: one(8, kvrpcpb.BatchRollbackRequest),
@@ -107,6 +111,7 @@ const batchCommandsRequest = {
   requests: many(1, CommandRequest),
   /** One for each request, in the same order. */
   requestIds: repeated(uint64(2)),
+  clientSendTimeNs: harmless(3, "It serves only to measure latency."),
 };
 export interface BatchCommandsRequest extends Values<typeof batchCommandsRequest> {}
 export const BatchCommandsRequest = message<BatchCommandsRequest>(

@@ -9,6 +9,7 @@ import { deflateSync, gzipSync } from "node:zlib";
 import { createNodeEnv } from "@sampan/env/node";
 import { createSimulatedWorld } from "@sampan/env/simulated";
 import { HealthCheckRequest, HealthCheckResponse } from "../proto/health.ts";
+import { strictMessage } from "../proto/message.ts";
 import { service, stream, unary } from "../proto/service.ts";
 import { encodeFramed, IncomingMessages, messageBytesMax } from "./framing.ts";
 import { CallRefused, type Handlers } from "./handlers.ts";
@@ -16,6 +17,7 @@ import { routes, serveRpc } from "./server.ts";
 
 const Echo = service("test.Echo", {
   One: unary(HealthCheckRequest, HealthCheckResponse),
+  Strict: unary(strictMessage("test.Strict", {}), HealthCheckResponse),
   Many: stream(HealthCheckRequest, HealthCheckResponse),
   Texts: stream(HealthCheckRequest, HealthCheckRequest),
 });
@@ -190,4 +192,14 @@ test("a stream is paused while its handler does not read, and loses nothing", as
   let count = 0;
   for await (const _ of requests) count += 1;
   assert.equal(count, 100);
+});
+
+test("a request with an unsupported field gets the service's refusal, or else a status", async (context) => {
+  const Strict = () => assert.fail("the handler ran");
+  const answering = await serve(context, { Strict, refuseField: () => ({ status: 3 }) });
+  const answered = await outcomeOf(answering("Strict").end(abc));
+  assert.deepEqual([answered.status, answered.body], [0, three]);
+  const failed = await outcomeOf((await serve(context, { Strict }))("Strict").end(abc));
+  assert.equal(failed.status, 3);
+  assert.match(decodeURI(`${failed.headers["grpc-message"]}`), /unknown field 1 of test\.Strict/);
 });

@@ -2,8 +2,8 @@
 // The path of every request to its handler. The methods follow it from top to bottom, and the table in
 // commands.ts says how each check treats a command:
 //
-//   count → queue → memory for a read → stale read? → leader check or follower read → restore gate →
-//   flashback state → admission → handler
+//   count → queue → memory for a read → stale read? → leader check or follower read → cluster ID →
+//   restore gate → flashback state → admission → handler
 //
 // A request that is served from memory passes without a promise.
 
@@ -46,6 +46,7 @@ import type { TxnScheduler } from "./transactional/txn-scheduler.ts";
 import { countedBytesMin, type UnsentResponses } from "./unsent-responses.ts";
 
 export interface DispatcherDeps {
+  readonly clusterId: bigint;
   /** It is null in a standalone store. */
   readonly leader: LeaderChecks | null;
   readonly unsent: UnsentResponses;
@@ -70,6 +71,12 @@ type Served<Reply> = Maybe<Reply | Rejected>;
 const txnRead = { mode: "transactional", isWrite: false } as const;
 const txnWrite = { mode: "transactional", isWrite: true } as const;
 const noCoprocessor = "Sampan does not support the raw coprocessor: use gets and scans";
+
+/** Clusters number their stores and regions alike, and a store's address may be reused. */
+function otherCluster({ clusterId }: DispatcherDeps, named: bigint): Rejected {
+  const message = `the request is for cluster ${named}, but this store is in cluster ${clusterId}`;
+  return { regionError: { message, storeNotMatch: {} } };
+}
 
 export class Dispatcher {
   readonly counts: CommandCounts;
@@ -189,6 +196,8 @@ export class Dispatcher {
 
   /** Runs the handler on any replica, unless a restore is unfinished. */
   serveLocally<Reply>(checks: Checks, request: GatedRequest, run: Handler<Reply>): Served<Reply> {
+    const named = request.context?.clusterId ?? 0n;
+    if (named !== 0n && named !== this.#deps.clusterId) return otherCluster(this.#deps, named);
     const gated = this.#deps.gate.check(checks, request);
     if (gated === null) return this.#admit(checks, request, run);
     return gated.then((rejected) => rejected ?? this.#admit(checks, request, run));

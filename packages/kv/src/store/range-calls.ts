@@ -45,7 +45,10 @@ export function createRangeCalls(deps: RangeCallDeps) {
 
   async function split(request: SplitRegionRequest): Promise<Draft<SplitRegionResponse>> {
     const coding = regions.coding(request.isRawKv ? "raw" : "transactional");
-    const keys = request.splitKeys.map((key) => encodeRegionKey(coding, key));
+    const { splitKey, splitKeys } = request;
+    const keys = (splitKey.length > 0 ? [splitKey] : splitKeys).map((key) =>
+      encodeRegionKey(coding, key),
+    );
     const divided = await changes.split(() => regions.locate(request.context, "split"), keys);
     if (!divided.ok) return { regionError: divided.error };
     return { regions: divided.value.map(regionToWire) };

@@ -17,7 +17,9 @@ import { shareRefresh } from "./shared-refresh.ts";
 const intervalMs = 10_000;
 
 export interface GatedRequest {
-  readonly context?: (Pick<Context, "apiVersion"> & { readonly requestSource?: string }) | null;
+  readonly context?:
+    | (Pick<Context, "apiVersion"> & Partial<Pick<Context, "clusterId" | "requestSource">>)
+    | null;
   readonly key?: Uint8Array;
 }
 

@@ -262,6 +262,7 @@ export async function createStore(
   const sampler = new LoadSampler(env.random, apiVersion);
   const unsent = new UnsentResponses(env.clock, queryBytes * unsentShare);
   const dispatcher = new Dispatcher(env, queryBytes, {
+    clusterId: placement.clusterId,
     unsent,
     sampler,
     leader,

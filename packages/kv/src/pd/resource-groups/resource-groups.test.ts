@@ -69,3 +69,20 @@ test("two greedy clients share a group's rate", () => {
   }
   for (const total of totals) assert.ok(Math.abs(total - 50_000) < 1_000, `${totals}`);
 });
+
+test("the client of one keyspace cannot change the groups that all share", async () => {
+  await withPd(async (world) => {
+    await register(world);
+    const putIn = (value: number, rate: bigint) => ({
+      group: { ...put("a", rate).group, keyspaceId: { value } },
+    });
+    assert.equal((await world.ask(AddResourceGroup, putIn(0xffff_ffff, 1n))).error, null);
+    for (const { error } of [
+      await world.ask(ModifyResourceGroup, putIn(0, 2n)),
+      await world.ask(DeleteResourceGroup, { resourceGroupName: "a", keyspaceId: { value: 7 } }),
+    ])
+      assert.match(error?.message ?? "", /omit keyspace_id/);
+    const { group } = await world.ask(GetResourceGroup, { resourceGroupName: "a" });
+    assert.equal(group?.ruSettings?.ru?.settings?.fillRate, 1n);
+  });
+});

@@ -22,6 +22,7 @@ const builtIn: ResourceGroup = {
   runawaySettings: null,
   backgroundSettings: null,
   ruStats: null,
+  keyspaceId: null,
 };
 
 export class ResourceGroups {
@@ -45,7 +46,7 @@ export class ResourceGroups {
   /** Returns why the group was not stored, or null. Adding replaces, because TiDB retries DDL. */
   put(group: ResourceGroup, { mustExist }: { mustExist: boolean }): Promise<string | null> {
     return this.#mutex.run(async () => {
-      const value = ResourceGroup.encode({ ...group, ruStats: null });
+      const value = ResourceGroup.encode({ ...group, ruStats: null, keyspaceId: null });
       const problem = problemOf(group, value.length);
       if (problem !== null) return `invalid resource group: ${problem}`;
       if (this.byName(group.name) === null) {

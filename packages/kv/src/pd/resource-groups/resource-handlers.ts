@@ -10,12 +10,15 @@ import type {
   TokenBucketsRequest,
 } from "../../proto/resource-manager.ts";
 import type { Handlers } from "../../rpc/handlers.ts";
+import { isKeyspaceId } from "../keyspaces.ts";
 import { notFound, type ResourceGroups } from "./resource-groups.ts";
 import { TokenBucket } from "./token-bucket.ts";
 
 /** For a client that names no period. */
 const periodMsDefault = 5_000;
 const periodMsMax = 60_000;
+const sharedGroups =
+  "cannot change a resource group for one keyspace, because all share the groups: omit keyspace_id";
 
 interface Usage {
   readonly bucket: TokenBucket;
@@ -32,8 +35,11 @@ export function resourceHandlers(
     withRuStats ? { ...group, ruStats: usages.get(group.name)?.consumed ?? {} } : group;
   const outcome = (message: string | null) =>
     message === null ? { body: "Success!" } : { error: { message } };
-  const put = async (group: ResourceGroup | null, mustExist: boolean) =>
-    outcome(group === null ? "the request has no group" : await groups.put(group, { mustExist }));
+  const put = async (group: ResourceGroup | null, mustExist: boolean) => {
+    if (group === null) return outcome("the request has no group");
+    if (isKeyspaceId(group.keyspaceId?.value)) return outcome(sharedGroups);
+    return outcome(await groups.put(group, { mustExist }));
+  };
 
   /** Returns null for a group that was deleted, or for a report that asks for nothing. */
   function acquire(
@@ -74,7 +80,8 @@ export function resourceHandlers(
     },
     AddResourceGroup: ({ group }) => put(group, false),
     ModifyResourceGroup: ({ group }) => put(group, true),
-    DeleteResourceGroup: async ({ resourceGroupName }) => {
+    DeleteResourceGroup: async ({ keyspaceId, resourceGroupName }) => {
+      if (isKeyspaceId(keyspaceId?.value)) return outcome(sharedGroups);
       const refusal = await groups.delete(resourceGroupName);
       if (refusal === null) usages.delete(resourceGroupName);
       return outcome(refusal);

@@ -2,7 +2,7 @@
 
 import * as errorpb from "../errorpb.ts";
 import { bytes, one, string, uint64, type Values } from "../field.ts";
-import { message } from "../message.ts";
+import { message, strictMessage } from "../message.ts";
 import { Context } from "./context.ts";
 
 const prepareFlashbackToVersionRequest = {
@@ -14,7 +14,7 @@ const prepareFlashbackToVersionRequest = {
 };
 export interface PrepareFlashbackToVersionRequest
   extends Values<typeof prepareFlashbackToVersionRequest> {}
-export const PrepareFlashbackToVersionRequest = message<PrepareFlashbackToVersionRequest>(
+export const PrepareFlashbackToVersionRequest = strictMessage<PrepareFlashbackToVersionRequest>(
   "kvrpcpb.PrepareFlashbackToVersionRequest",
   prepareFlashbackToVersionRequest,
 );
@@ -28,7 +28,7 @@ const flashbackToVersionRequest = {
   commitTs: uint64(6),
 };
 export interface FlashbackToVersionRequest extends Values<typeof flashbackToVersionRequest> {}
-export const FlashbackToVersionRequest = message<FlashbackToVersionRequest>(
+export const FlashbackToVersionRequest = strictMessage<FlashbackToVersionRequest>(
   "kvrpcpb.FlashbackToVersionRequest",
   flashbackToVersionRequest,
 );

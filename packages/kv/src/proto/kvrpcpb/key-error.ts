@@ -5,6 +5,7 @@ import {
   bool,
   bytes,
   enumeration,
+  harmless,
   many,
   one,
   repeated,
@@ -177,10 +178,10 @@ export interface KeyError extends Values<typeof keyError> {}
 export const KeyError = message<KeyError>("kvrpcpb.KeyError", keyError);
 
 const kvPair = {
-  error: one(1, KeyError),
+  error: harmless(one(1, KeyError), "Only responses have it."),
   key: bytes(2),
   value: bytes(3),
-  commitTs: uint64(4),
+  commitTs: harmless(uint64(4), "Only responses have it."),
 };
 export interface KvPair extends Values<typeof kvPair> {}
 export const KvPair = message<KvPair>("kvrpcpb.KvPair", kvPair);

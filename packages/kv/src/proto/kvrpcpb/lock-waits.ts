@@ -1,12 +1,12 @@
 // The call behind TiDB's table DATA_LOCK_WAITS.
 
 import { WaitForEntry } from "../deadlock.ts";
-import { many, one, type Values } from "../field.ts";
+import { harmless, many, one, type Values } from "../field.ts";
 import { message } from "../message.ts";
 import { Context } from "./context.ts";
 
 const getLockWaitInfoRequest = {
-  context: one(1, Context),
+  context: harmless(one(1, Context), "The response covers the whole store."),
 };
 export interface GetLockWaitInfoRequest extends Values<typeof getLockWaitInfoRequest> {}
 export const GetLockWaitInfoRequest = message<GetLockWaitInfoRequest>(

@@ -14,7 +14,7 @@ import {
   uint64,
   type Values,
 } from "../field.ts";
-import { message } from "../message.ts";
+import { message, strictMessage } from "../message.ts";
 import { Context, KeyRange } from "./context.ts";
 import { KvPair } from "./key-error.ts";
 
@@ -28,7 +28,7 @@ const rawGetRequest = {
   cf: string(3),
 };
 export interface RawGetRequest extends Values<typeof rawGetRequest> {}
-export const RawGetRequest = message<RawGetRequest>("kvrpcpb.RawGetRequest", rawGetRequest);
+export const RawGetRequest = strictMessage<RawGetRequest>("kvrpcpb.RawGetRequest", rawGetRequest);
 
 const rawGetResponse = {
   regionError: one(1, errorpb.RegionError),
@@ -45,7 +45,7 @@ const rawBatchGetRequest = {
   cf: string(3),
 };
 export interface RawBatchGetRequest extends Values<typeof rawBatchGetRequest> {}
-export const RawBatchGetRequest = message<RawBatchGetRequest>(
+export const RawBatchGetRequest = strictMessage<RawBatchGetRequest>(
   "kvrpcpb.RawBatchGetRequest",
   rawBatchGetRequest,
 );
@@ -69,7 +69,7 @@ const rawPutRequest = {
   forCas: bool(6),
 };
 export interface RawPutRequest extends Values<typeof rawPutRequest> {}
-export const RawPutRequest = message<RawPutRequest>("kvrpcpb.RawPutRequest", rawPutRequest);
+export const RawPutRequest = strictMessage<RawPutRequest>("kvrpcpb.RawPutRequest", rawPutRequest);
 
 const rawPutResponse = {
   regionError: one(1, errorpb.RegionError),
@@ -88,7 +88,7 @@ const rawBatchPutRequest = {
   ttls: repeated(uint64(6)),
 };
 export interface RawBatchPutRequest extends Values<typeof rawBatchPutRequest> {}
-export const RawBatchPutRequest = message<RawBatchPutRequest>(
+export const RawBatchPutRequest = strictMessage<RawBatchPutRequest>(
   "kvrpcpb.RawBatchPutRequest",
   rawBatchPutRequest,
 );
@@ -110,7 +110,7 @@ const rawDeleteRequest = {
   forCas: bool(4),
 };
 export interface RawDeleteRequest extends Values<typeof rawDeleteRequest> {}
-export const RawDeleteRequest = message<RawDeleteRequest>(
+export const RawDeleteRequest = strictMessage<RawDeleteRequest>(
   "kvrpcpb.RawDeleteRequest",
   rawDeleteRequest,
 );
@@ -132,7 +132,7 @@ const rawBatchDeleteRequest = {
   forCas: bool(4),
 };
 export interface RawBatchDeleteRequest extends Values<typeof rawBatchDeleteRequest> {}
-export const RawBatchDeleteRequest = message<RawBatchDeleteRequest>(
+export const RawBatchDeleteRequest = strictMessage<RawBatchDeleteRequest>(
   "kvrpcpb.RawBatchDeleteRequest",
   rawBatchDeleteRequest,
 );
@@ -157,7 +157,10 @@ const rawScanRequest = {
   endKey: bytes(7),
 };
 export interface RawScanRequest extends Values<typeof rawScanRequest> {}
-export const RawScanRequest = message<RawScanRequest>("kvrpcpb.RawScanRequest", rawScanRequest);
+export const RawScanRequest = strictMessage<RawScanRequest>(
+  "kvrpcpb.RawScanRequest",
+  rawScanRequest,
+);
 
 const rawScanResponse = {
   regionError: one(1, errorpb.RegionError),
@@ -175,7 +178,7 @@ const rawDeleteRangeRequest = {
   cf: string(4),
 };
 export interface RawDeleteRangeRequest extends Values<typeof rawDeleteRangeRequest> {}
-export const RawDeleteRangeRequest = message<RawDeleteRangeRequest>(
+export const RawDeleteRangeRequest = strictMessage<RawDeleteRangeRequest>(
   "kvrpcpb.RawDeleteRangeRequest",
   rawDeleteRangeRequest,
 );
@@ -196,7 +199,7 @@ const rawGetKeyTTLRequest = {
   cf: string(3),
 };
 export interface RawGetKeyTTLRequest extends Values<typeof rawGetKeyTTLRequest> {}
-export const RawGetKeyTTLRequest = message<RawGetKeyTTLRequest>(
+export const RawGetKeyTTLRequest = strictMessage<RawGetKeyTTLRequest>(
   "kvrpcpb.RawGetKeyTTLRequest",
   rawGetKeyTTLRequest,
 );
@@ -224,7 +227,7 @@ const rawCASRequest = {
   delete: bool(8),
 };
 export interface RawCASRequest extends Values<typeof rawCASRequest> {}
-export const RawCASRequest = message<RawCASRequest>("kvrpcpb.RawCASRequest", rawCASRequest);
+export const RawCASRequest = strictMessage<RawCASRequest>("kvrpcpb.RawCASRequest", rawCASRequest);
 
 const rawCASResponse = {
   regionError: one(1, errorpb.RegionError),
@@ -242,7 +245,7 @@ const rawChecksumRequest = {
   ranges: many(3, KeyRange),
 };
 export interface RawChecksumRequest extends Values<typeof rawChecksumRequest> {}
-export const RawChecksumRequest = message<RawChecksumRequest>(
+export const RawChecksumRequest = strictMessage<RawChecksumRequest>(
   "kvrpcpb.RawChecksumRequest",
   rawChecksumRequest,
 );
@@ -271,7 +274,7 @@ const rawBatchScanRequest = {
 };
 export interface RawBatchScanRequest extends Values<typeof rawBatchScanRequest> {}
 /** The response has the fields of `RawScanResponse`. */
-export const RawBatchScanRequest = message<RawBatchScanRequest>(
+export const RawBatchScanRequest = strictMessage<RawBatchScanRequest>(
   "kvrpcpb.RawBatchScanRequest",
   rawBatchScanRequest,
 );

@@ -3,7 +3,7 @@
 import { orEncoded } from "../encoded.ts";
 import * as errorpb from "../errorpb.ts";
 import { bool, bytes, many, one, repeated, uint32, uint64, type Values } from "../field.ts";
-import { message } from "../message.ts";
+import { message, strictMessage } from "../message.ts";
 import { Context } from "./context.ts";
 import { KeyError, KvPair } from "./key-error.ts";
 
@@ -14,7 +14,7 @@ const getRequest = {
   needCommitTs: bool(4),
 };
 export interface GetRequest extends Values<typeof getRequest> {}
-export const GetRequest = message<GetRequest>("kvrpcpb.GetRequest", getRequest);
+export const GetRequest = strictMessage<GetRequest>("kvrpcpb.GetRequest", getRequest);
 
 const getResponse = {
   regionError: one(1, errorpb.RegionError),
@@ -33,7 +33,10 @@ const batchGetRequest = {
   needCommitTs: bool(4),
 };
 export interface BatchGetRequest extends Values<typeof batchGetRequest> {}
-export const BatchGetRequest = message<BatchGetRequest>("kvrpcpb.BatchGetRequest", batchGetRequest);
+export const BatchGetRequest = strictMessage<BatchGetRequest>(
+  "kvrpcpb.BatchGetRequest",
+  batchGetRequest,
+);
 
 const batchGetResponse = {
   regionError: one(1, errorpb.RegionError),
@@ -56,7 +59,7 @@ const scanRequest = {
   sampleStep: uint32(8),
 };
 export interface ScanRequest extends Values<typeof scanRequest> {}
-export const ScanRequest = message<ScanRequest>("kvrpcpb.ScanRequest", scanRequest);
+export const ScanRequest = strictMessage<ScanRequest>("kvrpcpb.ScanRequest", scanRequest);
 
 const scanResponse = {
   regionError: one(1, errorpb.RegionError),
@@ -72,7 +75,7 @@ const bufferBatchGetRequest = {
   version: uint64(3),
 };
 export interface BufferBatchGetRequest extends Values<typeof bufferBatchGetRequest> {}
-export const BufferBatchGetRequest = message<BufferBatchGetRequest>(
+export const BufferBatchGetRequest = strictMessage<BufferBatchGetRequest>(
   "kvrpcpb.BufferBatchGetRequest",
   bufferBatchGetRequest,
 );

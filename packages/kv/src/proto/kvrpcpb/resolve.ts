@@ -6,14 +6,16 @@ import {
   bool,
   bytes,
   enumeration,
+  harmless,
   many,
   one,
+  refused,
   repeated,
   uint32,
   uint64,
   type Values,
 } from "../field.ts";
-import { message } from "../message.ts";
+import { message, strictMessage } from "../message.ts";
 import { Context } from "./context.ts";
 import { KeyError, LockInfo } from "./key-error.ts";
 
@@ -29,15 +31,16 @@ export const Action = {
 const txnInfo = {
   txn: uint64(1),
   status: uint64(2),
+  isTxnFile: refused(100),
 };
 export interface TxnInfo extends Values<typeof txnInfo> {}
-export const TxnInfo = message<TxnInfo>("kvrpcpb.TxnInfo", txnInfo);
+export const TxnInfo = strictMessage<TxnInfo>("kvrpcpb.TxnInfo", txnInfo);
 
 const txnStatus = {
   startTs: uint64(1),
   minCommitTs: uint64(2),
   commitTs: uint64(3),
-  rolledBack: bool(4),
+  rolledBack: harmless(bool(4), "The store keeps only a bound of the commit timestamp."),
   isCompleted: bool(5),
 };
 export interface TxnStatus extends Values<typeof txnStatus> {}
@@ -53,9 +56,10 @@ const checkTxnStatusRequest = {
   forceSyncCommit: bool(7),
   resolvingPessimisticLock: bool(8),
   verifyIsPrimary: bool(9),
+  isTxnFile: refused(100),
 };
 export interface CheckTxnStatusRequest extends Values<typeof checkTxnStatusRequest> {}
-export const CheckTxnStatusRequest = message<CheckTxnStatusRequest>(
+export const CheckTxnStatusRequest = strictMessage<CheckTxnStatusRequest>(
   "kvrpcpb.CheckTxnStatusRequest",
   checkTxnStatusRequest,
 );
@@ -80,7 +84,7 @@ const checkSecondaryLocksRequest = {
   startVersion: uint64(3),
 };
 export interface CheckSecondaryLocksRequest extends Values<typeof checkSecondaryLocksRequest> {}
-export const CheckSecondaryLocksRequest = message<CheckSecondaryLocksRequest>(
+export const CheckSecondaryLocksRequest = strictMessage<CheckSecondaryLocksRequest>(
   "kvrpcpb.CheckSecondaryLocksRequest",
   checkSecondaryLocksRequest,
 );
@@ -105,7 +109,10 @@ const scanLockRequest = {
   endKey: bytes(5),
 };
 export interface ScanLockRequest extends Values<typeof scanLockRequest> {}
-export const ScanLockRequest = message<ScanLockRequest>("kvrpcpb.ScanLockRequest", scanLockRequest);
+export const ScanLockRequest = strictMessage<ScanLockRequest>(
+  "kvrpcpb.ScanLockRequest",
+  scanLockRequest,
+);
 
 const scanLockResponse = {
   regionError: one(1, errorpb.RegionError),
@@ -123,10 +130,14 @@ const resolveLockRequest = {
   commitVersion: uint64(3),
   txnInfos: many(4, TxnInfo),
   keys: repeated(bytes(5)),
-  isAsync: bool(6),
+  isAsync: harmless(
+    bool(6),
+    "It permits an early response. The store responds when it has finished.",
+  ),
+  isTxnFile: refused(100),
 };
 export interface ResolveLockRequest extends Values<typeof resolveLockRequest> {}
-export const ResolveLockRequest = message<ResolveLockRequest>(
+export const ResolveLockRequest = strictMessage<ResolveLockRequest>(
   "kvrpcpb.ResolveLockRequest",
   resolveLockRequest,
 );

@@ -13,7 +13,7 @@ import {
   uint64,
   type Values,
 } from "../field.ts";
-import { message } from "../message.ts";
+import { message, strictMessage } from "../message.ts";
 import * as metapb from "../metapb.ts";
 import { Context, KeyRange } from "./context.ts";
 import { KeyError } from "./key-error.ts";
@@ -77,7 +77,7 @@ const gCRequest = {
   safePoint: uint64(2),
 };
 export interface GCRequest extends Values<typeof gCRequest> {}
-export const GCRequest = message<GCRequest>("kvrpcpb.GCRequest", gCRequest);
+export const GCRequest = strictMessage<GCRequest>("kvrpcpb.GCRequest", gCRequest);
 
 const gCResponse = {
   regionError: one(1, errorpb.RegionError),
@@ -93,7 +93,7 @@ const deleteRangeRequest = {
   notifyOnly: bool(4),
 };
 export interface DeleteRangeRequest extends Values<typeof deleteRangeRequest> {}
-export const DeleteRangeRequest = message<DeleteRangeRequest>(
+export const DeleteRangeRequest = strictMessage<DeleteRangeRequest>(
   "kvrpcpb.DeleteRangeRequest",
   deleteRangeRequest,
 );
@@ -114,7 +114,7 @@ const unsafeDestroyRangeRequest = {
   endKey: bytes(3),
 };
 export interface UnsafeDestroyRangeRequest extends Values<typeof unsafeDestroyRangeRequest> {}
-export const UnsafeDestroyRangeRequest = message<UnsafeDestroyRangeRequest>(
+export const UnsafeDestroyRangeRequest = strictMessage<UnsafeDestroyRangeRequest>(
   "kvrpcpb.UnsafeDestroyRangeRequest",
   unsafeDestroyRangeRequest,
 );
@@ -133,9 +133,11 @@ const splitRegionRequest = {
   context: one(1, Context),
   splitKeys: repeated(bytes(3)),
   isRawKv: bool(4),
+  /** Older clients send this one key instead. */
+  splitKey: bytes(2),
 };
 export interface SplitRegionRequest extends Values<typeof splitRegionRequest> {}
-export const SplitRegionRequest = message<SplitRegionRequest>(
+export const SplitRegionRequest = strictMessage<SplitRegionRequest>(
   "kvrpcpb.SplitRegionRequest",
   splitRegionRequest,
 );
@@ -155,7 +157,7 @@ const storeSafeTSRequest = {
   keyRange: one(1, KeyRange),
 };
 export interface StoreSafeTSRequest extends Values<typeof storeSafeTSRequest> {}
-export const StoreSafeTSRequest = message<StoreSafeTSRequest>(
+export const StoreSafeTSRequest = strictMessage<StoreSafeTSRequest>(
   "kvrpcpb.StoreSafeTSRequest",
   storeSafeTSRequest,
 );
@@ -193,7 +195,7 @@ const mvccGetByKeyRequest = {
   key: bytes(2),
 };
 export interface MvccGetByKeyRequest extends Values<typeof mvccGetByKeyRequest> {}
-export const MvccGetByKeyRequest = message<MvccGetByKeyRequest>(
+export const MvccGetByKeyRequest = strictMessage<MvccGetByKeyRequest>(
   "kvrpcpb.MvccGetByKeyRequest",
   mvccGetByKeyRequest,
 );
@@ -211,7 +213,7 @@ export const MvccGetByKeyResponse = message<MvccGetByKeyResponse>(
 
 const mvccGetByStartTsRequest = { context: one(1, Context), startTs: uint64(2) };
 export interface MvccGetByStartTsRequest extends Values<typeof mvccGetByStartTsRequest> {}
-export const MvccGetByStartTsRequest = message<MvccGetByStartTsRequest>(
+export const MvccGetByStartTsRequest = strictMessage<MvccGetByStartTsRequest>(
   "kvrpcpb.MvccGetByStartTsRequest",
   mvccGetByStartTsRequest,
 );

@@ -1,15 +1,23 @@
 // The messages of requests that the store rejects, with only the fields that a rejection needs.
 
 import * as errorpb from "../errorpb.ts";
-import { one, string, type Values } from "../field.ts";
+import { harmless, one, string, type Values } from "../field.ts";
 import { message } from "../message.ts";
 import { Context } from "./context.ts";
 
-const unsupportedRequest = { context: one(1, Context) };
+const rejected = "The request always fails.";
+
+const unsupportedRequest = {
+  context: one(1, Context),
+  coprName: harmless(2, rejected),
+  coprVersionReq: harmless(3, rejected),
+  ranges: harmless(4, rejected),
+  data: harmless(5, rejected),
+};
 export interface UnsupportedRequest extends Values<typeof unsupportedRequest> {}
 /** Stands for the raw coprocessor's request. */
 export const UnsupportedRequest = message<UnsupportedRequest>(
-  "kvrpcpb.UnsupportedRequest",
+  "kvrpcpb.RawCoprocessorRequest",
   unsupportedRequest,
 );
 

@@ -5,15 +5,17 @@ import {
   bool,
   bytes,
   enumeration,
+  harmless,
   int64,
   many,
   one,
+  refused,
   repeated,
   uint32,
   uint64,
   type Values,
 } from "../field.ts";
-import { message } from "../message.ts";
+import { message, strictMessage } from "../message.ts";
 import { Context } from "./context.ts";
 import { KeyError } from "./key-error.ts";
 
@@ -53,14 +55,14 @@ const mutation = {
   assertion: enumeration(4),
 };
 export interface Mutation extends Values<typeof mutation> {}
-export const Mutation = message<Mutation>("kvrpcpb.Mutation", mutation);
+export const Mutation = strictMessage<Mutation>("kvrpcpb.Mutation", mutation);
 
 const forUpdateTSConstraint = {
   index: uint32(1),
   expectedForUpdateTs: uint64(2),
 };
 export interface ForUpdateTSConstraint extends Values<typeof forUpdateTSConstraint> {}
-export const ForUpdateTSConstraint = message<ForUpdateTSConstraint>(
+export const ForUpdateTSConstraint = strictMessage<ForUpdateTSConstraint>(
   "kvrpcpb.PrewriteRequest.ForUpdateTSConstraint",
   forUpdateTSConstraint,
 );
@@ -71,7 +73,10 @@ const prewriteRequest = {
   primaryLock: bytes(3),
   startVersion: uint64(4),
   lockTtl: uint64(5),
-  skipConstraintCheck: bool(6),
+  skipConstraintCheck: harmless(
+    bool(6),
+    "It saves time where there can be no conflict. The checks run anyway.",
+  ),
   pessimisticActions: repeated(enumeration(7)),
   txnSize: uint64(8),
   forUpdateTs: uint64(9),
@@ -82,9 +87,13 @@ const prewriteRequest = {
   maxCommitTs: uint64(14),
   assertionLevel: enumeration(15),
   forUpdateTsConstraints: many(16, ForUpdateTSConstraint),
+  txnFileChunks: refused(100),
 };
 export interface PrewriteRequest extends Values<typeof prewriteRequest> {}
-export const PrewriteRequest = message<PrewriteRequest>("kvrpcpb.PrewriteRequest", prewriteRequest);
+export const PrewriteRequest = strictMessage<PrewriteRequest>(
+  "kvrpcpb.PrewriteRequest",
+  prewriteRequest,
+);
 
 const prewriteResponse = {
   regionError: one(1, errorpb.RegionError),
@@ -107,7 +116,7 @@ const pessimisticLockRequest = {
   forUpdateTs: uint64(6),
   isFirstLock: bool(7),
   waitTimeout: int64(8),
-  force: bool(9),
+  force: harmless(bool(9), "It is deprecated, and TiKV ignores it too."),
   returnValues: bool(10),
   minCommitTs: uint64(11),
   checkExistence: bool(12),
@@ -115,7 +124,7 @@ const pessimisticLockRequest = {
   wakeUpMode: enumeration(14),
 };
 export interface PessimisticLockRequest extends Values<typeof pessimisticLockRequest> {}
-export const PessimisticLockRequest = message<PessimisticLockRequest>(
+export const PessimisticLockRequest = strictMessage<PessimisticLockRequest>(
   "kvrpcpb.PessimisticLockRequest",
   pessimisticLockRequest,
 );
@@ -153,7 +162,7 @@ const pessimisticRollbackRequest = {
   keys: repeated(bytes(4)),
 };
 export interface PessimisticRollbackRequest extends Values<typeof pessimisticRollbackRequest> {}
-export const PessimisticRollbackRequest = message<PessimisticRollbackRequest>(
+export const PessimisticRollbackRequest = strictMessage<PessimisticRollbackRequest>(
   "kvrpcpb.PessimisticRollbackRequest",
   pessimisticRollbackRequest,
 );
@@ -174,9 +183,10 @@ const txnHeartBeatRequest = {
   startVersion: uint64(3),
   adviseLockTtl: uint64(4),
   minCommitTs: uint64(5),
+  isTxnFile: refused(100),
 };
 export interface TxnHeartBeatRequest extends Values<typeof txnHeartBeatRequest> {}
-export const TxnHeartBeatRequest = message<TxnHeartBeatRequest>(
+export const TxnHeartBeatRequest = strictMessage<TxnHeartBeatRequest>(
   "kvrpcpb.TxnHeartBeatRequest",
   txnHeartBeatRequest,
 );
@@ -192,17 +202,20 @@ export const TxnHeartBeatResponse = message<TxnHeartBeatResponse>(
   txnHeartBeatResponse,
 );
 
+const forLogs = "TiKV uses it only to report a lock that is missing.";
+
 const commitRequest = {
   context: one(1, Context),
   startVersion: uint64(2),
   keys: repeated(bytes(3)),
   commitVersion: uint64(4),
-  commitRole: enumeration(6),
-  primaryKey: bytes(7),
-  useAsyncCommit: bool(8),
+  commitRole: harmless(enumeration(6), forLogs),
+  primaryKey: harmless(bytes(7), forLogs),
+  useAsyncCommit: harmless(bool(8), forLogs),
+  isTxnFile: refused(100),
 };
 export interface CommitRequest extends Values<typeof commitRequest> {}
-export const CommitRequest = message<CommitRequest>("kvrpcpb.CommitRequest", commitRequest);
+export const CommitRequest = strictMessage<CommitRequest>("kvrpcpb.CommitRequest", commitRequest);
 
 const commitResponse = {
   regionError: one(1, errorpb.RegionError),
@@ -216,9 +229,10 @@ const batchRollbackRequest = {
   context: one(1, Context),
   startVersion: uint64(2),
   keys: repeated(bytes(3)),
+  isTxnFile: refused(100),
 };
 export interface BatchRollbackRequest extends Values<typeof batchRollbackRequest> {}
-export const BatchRollbackRequest = message<BatchRollbackRequest>(
+export const BatchRollbackRequest = strictMessage<BatchRollbackRequest>(
   "kvrpcpb.BatchRollbackRequest",
   batchRollbackRequest,
 );
@@ -240,7 +254,10 @@ const cleanupRequest = {
   currentTs: uint64(4),
 };
 export interface CleanupRequest extends Values<typeof cleanupRequest> {}
-export const CleanupRequest = message<CleanupRequest>("kvrpcpb.CleanupRequest", cleanupRequest);
+export const CleanupRequest = strictMessage<CleanupRequest>(
+  "kvrpcpb.CleanupRequest",
+  cleanupRequest,
+);
 
 const cleanupResponse = {
   regionError: one(1, errorpb.RegionError),
@@ -261,7 +278,7 @@ const flushRequest = {
   assertionLevel: enumeration(8),
 };
 export interface FlushRequest extends Values<typeof flushRequest> {}
-export const FlushRequest = message<FlushRequest>("kvrpcpb.FlushRequest", flushRequest);
+export const FlushRequest = strictMessage<FlushRequest>("kvrpcpb.FlushRequest", flushRequest);
 
 const flushResponse = {
   regionError: one(1, errorpb.RegionError),

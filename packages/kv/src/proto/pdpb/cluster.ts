@@ -3,6 +3,7 @@
 import {
   bool,
   enumeration,
+  harmless,
   int32,
   many,
   one,
@@ -36,8 +37,10 @@ const member = {
 export interface Member extends Values<typeof member> {}
 export const Member = message<Member>("pdpb.Member", member);
 
+const beforeClusterId = "A client calls this before it knows the cluster's ID.";
+
 const getMembersRequest = {
-  header: one(1, RequestHeader),
+  header: harmless(one(1, RequestHeader), beforeClusterId),
 };
 export interface GetMembersRequest extends Values<typeof getMembersRequest> {}
 export const GetMembersRequest = message<GetMembersRequest>(
@@ -58,7 +61,7 @@ export const GetMembersResponse = message<GetMembersResponse>(
 );
 
 const getClusterInfoRequest = {
-  header: one(1, ResponseHeader),
+  header: harmless(one(1, ResponseHeader), beforeClusterId),
 };
 export interface GetClusterInfoRequest extends Values<typeof getClusterInfoRequest> {}
 export const GetClusterInfoRequest = message<GetClusterInfoRequest>(

@@ -3,23 +3,26 @@
 import {
   bool,
   bytes,
+  harmless,
   int64,
   many,
   member,
   one,
+  refused,
   string,
   uint32,
   uint64,
   type Values,
 } from "../field.ts";
-import { message } from "../message.ts";
+import { message, strictMessage } from "../message.ts";
 import { RequestHeader, ResponseHeader } from "./header.ts";
 
 const keyspaceScope = {
   keyspaceId: member(uint32(1)),
+  keyspaceIdentity: refused(2),
 };
 export interface KeyspaceScope extends Values<typeof keyspaceScope> {}
-export const KeyspaceScope = message<KeyspaceScope>("pdpb.KeyspaceScope", keyspaceScope);
+export const KeyspaceScope = strictMessage<KeyspaceScope>("pdpb.KeyspaceScope", keyspaceScope);
 
 const gCBarrierInfo = {
   barrierId: string(1),
@@ -59,11 +62,15 @@ export const GlobalGCBarriersInfo = message<GlobalGCBarriersInfo>(
   globalGCBarriersInfo,
 );
 
+const sharedState = "All keyspaces share one state, like those with unified GC in TiKV's PD.";
+
+const noGlobalBarriers = "There are no global barriers.";
+
 const getGCStateRequest = {
   header: one(1, RequestHeader),
-  keyspaceScope: one(2, KeyspaceScope),
+  keyspaceScope: harmless(one(2, KeyspaceScope), sharedState),
   excludeGcBarriers: bool(3),
-  includeGlobalGcBarriers: bool(4),
+  includeGlobalGcBarriers: harmless(bool(4), noGlobalBarriers),
 };
 export interface GetGCStateRequest extends Values<typeof getGCStateRequest> {}
 export const GetGCStateRequest = message<GetGCStateRequest>(
@@ -85,7 +92,7 @@ export const GetGCStateResponse = message<GetGCStateResponse>(
 const getAllKeyspacesGCStatesRequest = {
   header: one(1, RequestHeader),
   excludeGcBarriers: bool(2),
-  excludeGlobalGcBarriers: bool(3),
+  excludeGlobalGcBarriers: harmless(bool(3), noGlobalBarriers),
 };
 export interface GetAllKeyspacesGCStatesRequest
   extends Values<typeof getAllKeyspacesGCStatesRequest> {}
@@ -112,7 +119,7 @@ const advanceTxnSafePointRequest = {
   target: uint64(3),
 };
 export interface AdvanceTxnSafePointRequest extends Values<typeof advanceTxnSafePointRequest> {}
-export const AdvanceTxnSafePointRequest = message<AdvanceTxnSafePointRequest>(
+export const AdvanceTxnSafePointRequest = strictMessage<AdvanceTxnSafePointRequest>(
   "pdpb.AdvanceTxnSafePointRequest",
   advanceTxnSafePointRequest,
 );
@@ -135,7 +142,7 @@ const advanceGCSafePointRequest = {
   target: uint64(3),
 };
 export interface AdvanceGCSafePointRequest extends Values<typeof advanceGCSafePointRequest> {}
-export const AdvanceGCSafePointRequest = message<AdvanceGCSafePointRequest>(
+export const AdvanceGCSafePointRequest = strictMessage<AdvanceGCSafePointRequest>(
   "pdpb.AdvanceGCSafePointRequest",
   advanceGCSafePointRequest,
 );
@@ -153,13 +160,13 @@ export const AdvanceGCSafePointResponse = message<AdvanceGCSafePointResponse>(
 
 const setGCBarrierRequest = {
   header: one(1, RequestHeader),
-  keyspaceScope: one(2, KeyspaceScope),
+  keyspaceScope: harmless(one(2, KeyspaceScope), sharedState),
   barrierId: string(3),
   barrierTs: uint64(4),
   ttlSeconds: int64(5),
 };
 export interface SetGCBarrierRequest extends Values<typeof setGCBarrierRequest> {}
-export const SetGCBarrierRequest = message<SetGCBarrierRequest>(
+export const SetGCBarrierRequest = strictMessage<SetGCBarrierRequest>(
   "pdpb.SetGCBarrierRequest",
   setGCBarrierRequest,
 );
@@ -176,11 +183,11 @@ export const SetGCBarrierResponse = message<SetGCBarrierResponse>(
 
 const deleteGCBarrierRequest = {
   header: one(1, RequestHeader),
-  keyspaceScope: one(2, KeyspaceScope),
+  keyspaceScope: harmless(one(2, KeyspaceScope), sharedState),
   barrierId: string(3),
 };
 export interface DeleteGCBarrierRequest extends Values<typeof deleteGCBarrierRequest> {}
-export const DeleteGCBarrierRequest = message<DeleteGCBarrierRequest>(
+export const DeleteGCBarrierRequest = strictMessage<DeleteGCBarrierRequest>(
   "pdpb.DeleteGCBarrierRequest",
   deleteGCBarrierRequest,
 );
@@ -219,7 +226,7 @@ const updateGCSafePointRequest = {
   safePoint: uint64(2),
 };
 export interface UpdateGCSafePointRequest extends Values<typeof updateGCSafePointRequest> {}
-export const UpdateGCSafePointRequest = message<UpdateGCSafePointRequest>(
+export const UpdateGCSafePointRequest = strictMessage<UpdateGCSafePointRequest>(
   "pdpb.UpdateGCSafePointRequest",
   updateGCSafePointRequest,
 );
@@ -242,7 +249,7 @@ const updateServiceGCSafePointRequest = {
 };
 export interface UpdateServiceGCSafePointRequest
   extends Values<typeof updateServiceGCSafePointRequest> {}
-export const UpdateServiceGCSafePointRequest = message<UpdateServiceGCSafePointRequest>(
+export const UpdateServiceGCSafePointRequest = strictMessage<UpdateServiceGCSafePointRequest>(
   "pdpb.UpdateServiceGCSafePointRequest",
   updateServiceGCSafePointRequest,
 );

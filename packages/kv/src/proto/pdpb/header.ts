@@ -1,7 +1,16 @@
 // PD's request and response headers, and its timestamp (TSO) requests.
 
-import { enumeration, int64, one, string, uint32, uint64, type Values } from "../field.ts";
-import { message } from "../message.ts";
+import {
+  enumeration,
+  harmless,
+  int64,
+  one,
+  string,
+  uint32,
+  uint64,
+  type Values,
+} from "../field.ts";
+import { message, strictMessage } from "../message.ts";
 
 export const ErrorType = {
   ok: 0,
@@ -19,11 +28,13 @@ export const ErrorType = {
   regionsNotContainAllKeyRange: 12,
 } as const;
 
+const caller = "It only names the caller.";
+
 const requestHeader = {
   clusterId: uint64(1),
-  senderId: uint64(2),
-  callerId: string(3),
-  callerComponent: string(4),
+  senderId: harmless(uint64(2), caller),
+  callerId: harmless(string(3), caller),
+  callerComponent: harmless(string(4), caller),
 };
 export interface RequestHeader extends Values<typeof requestHeader> {}
 export const RequestHeader = message<RequestHeader>("pdpb.RequestHeader", requestHeader);
@@ -54,7 +65,7 @@ export const Timestamp = message<Timestamp>("pdpb.Timestamp", timestamp);
 const tsoRequest = {
   header: one(1, RequestHeader),
   count: uint32(2),
-  dcLocation: string(3),
+  dcLocation: harmless(string(3), "Every timestamp is global, so it is valid in every location."),
 };
 export interface TsoRequest extends Values<typeof tsoRequest> {}
 export const TsoRequest = message<TsoRequest>("pdpb.TsoRequest", tsoRequest);
@@ -90,7 +101,7 @@ const setExternalTimestampRequest = {
   timestamp: uint64(2),
 };
 export interface SetExternalTimestampRequest extends Values<typeof setExternalTimestampRequest> {}
-export const SetExternalTimestampRequest = message<SetExternalTimestampRequest>(
+export const SetExternalTimestampRequest = strictMessage<SetExternalTimestampRequest>(
   "pdpb.SetExternalTimestampRequest",
   setExternalTimestampRequest,
 );

@@ -4,6 +4,7 @@ import {
   bool,
   bytes,
   enumeration,
+  harmless,
   int32,
   many,
   one,
@@ -58,10 +59,12 @@ const regionResponse = {
 export interface RegionResponse extends Values<typeof regionResponse> {}
 export const RegionResponse = message<RegionResponse>("pdpb.RegionResponse", regionResponse);
 
+const noBuckets = "Regions have no buckets.";
+
 const getRegionRequest = {
   header: one(1, RequestHeader),
   regionKey: bytes(2),
-  needBuckets: bool(3),
+  needBuckets: harmless(bool(3), noBuckets),
 };
 export interface GetRegionRequest extends Values<typeof getRegionRequest> {}
 export const GetRegionRequest = message<GetRegionRequest>(
@@ -86,7 +89,7 @@ export const GetRegionResponse = message<GetRegionResponse>(
 const getRegionByIDRequest = {
   header: one(1, RequestHeader),
   regionId: uint64(2),
-  needBuckets: bool(3),
+  needBuckets: harmless(bool(3), noBuckets),
 };
 export interface GetRegionByIDRequest extends Values<typeof getRegionByIDRequest> {}
 export const GetRegionByIDRequest = message<GetRegionByIDRequest>(
@@ -96,7 +99,7 @@ export const GetRegionByIDRequest = message<GetRegionByIDRequest>(
 
 const queryRegionRequest = {
   header: one(1, RequestHeader),
-  needBuckets: bool(2),
+  needBuckets: harmless(bool(2), noBuckets),
   ids: repeated(uint64(3)),
   keys: repeated(bytes(4)),
   prevKeys: repeated(bytes(5)),
@@ -155,10 +158,10 @@ export const ScanRegionsResponse = message<ScanRegionsResponse>(
 
 const batchScanRegionsRequest = {
   header: one(1, RequestHeader),
-  needBuckets: bool(2),
+  needBuckets: harmless(bool(2), noBuckets),
   ranges: many(3, KeyRange),
   limit: int32(4),
-  containAllKeyRange: bool(5),
+  containAllKeyRange: harmless(bool(5), "PD's map of regions has no holes."),
 };
 export interface BatchScanRegionsRequest extends Values<typeof batchScanRegionsRequest> {}
 export const BatchScanRegionsRequest = message<BatchScanRegionsRequest>(
@@ -176,16 +179,21 @@ export const BatchScanRegionsResponse = message<BatchScanRegionsResponse>(
   batchScanRegionsResponse,
 );
 
+const attempts = "The response says how much has succeeded.";
+
+const regionHint =
+  "It describes a region that PD may not know yet. The client gets an error then, and retries.";
+
 const scatterRegionRequest = {
   header: one(1, RequestHeader),
   /** A single region, as older clients send it. */
   regionId: uint64(2),
-  region: one(3, metapb.Region),
-  leader: one(4, metapb.Peer),
+  region: harmless(one(3, metapb.Region), regionHint),
+  leader: harmless(one(4, metapb.Peer), regionHint),
   group: string(5),
   regionsId: repeated(uint64(6)),
-  retryLimit: uint64(7),
-  skipStoreLimit: bool(8),
+  retryLimit: harmless(uint64(7), attempts),
+  skipStoreLimit: harmless(bool(8), "It affects only how fast replicas move."),
 };
 export interface ScatterRegionRequest extends Values<typeof scatterRegionRequest> {}
 export const ScatterRegionRequest = message<ScatterRegionRequest>(
@@ -207,7 +215,7 @@ export const ScatterRegionResponse = message<ScatterRegionResponse>(
 const splitRegionsRequest = {
   header: one(1, RequestHeader),
   splitKeys: repeated(bytes(2)),
-  retryLimit: uint64(3),
+  retryLimit: harmless(uint64(3), attempts),
 };
 export interface SplitRegionsRequest extends Values<typeof splitRegionsRequest> {}
 export const SplitRegionsRequest = message<SplitRegionsRequest>(
@@ -230,7 +238,7 @@ const splitAndScatterRegionsRequest = {
   header: one(1, RequestHeader),
   splitKeys: repeated(bytes(2)),
   group: string(3),
-  retryLimit: uint64(4),
+  retryLimit: harmless(uint64(4), attempts),
 };
 export interface SplitAndScatterRegionsRequest
   extends Values<typeof splitAndScatterRegionsRequest> {}

@@ -4,6 +4,7 @@ import {
   bool,
   bytes,
   enumeration,
+  harmless,
   many,
   one,
   repeated,
@@ -62,6 +63,8 @@ export const BootstrapResponse = message<BootstrapResponse>(
   bootstrapResponse,
 );
 
+const unsent = "Only Sampan's stores can join, and they do not send it.";
+
 const storeStats = {
   storeId: uint64(1),
   capacity: uint64(2),
@@ -84,6 +87,33 @@ const storeStats = {
   /** Sampan extensions: see `LabeledStore`. */
   hasIdleThread: bool(1040),
   hasBusyHost: bool(1041),
+  regionCount: harmless(4, unsent),
+  sendingSnapCount: harmless(5, unsent),
+  receivingSnapCount: harmless(6, unsent),
+  startTime: harmless(7, unsent),
+  applyingSnapCount: harmless(8, unsent),
+  usedSize: harmless(10, unsent),
+  bytesWritten: harmless(11, unsent),
+  keysWritten: harmless(12, unsent),
+  bytesRead: harmless(13, unsent),
+  keysRead: harmless(14, unsent),
+  interval: harmless(15, unsent),
+  cpuUsages: harmless(16, unsent),
+  readIoRates: harmless(17, unsent),
+  writeIoRates: harmless(18, unsent),
+  opLatencies: harmless(19, unsent),
+  peerStats: harmless(20, unsent),
+  queryStats: harmless(21, unsent),
+  damagedRegionsId: harmless(23, unsent),
+  isApplyBusy: harmless(24, unsent),
+  snapshotStats: harmless(25, unsent),
+  slowTrend: harmless(26, unsent),
+  isGrpcPaused: harmless(27, unsent),
+  totalMemory: harmless(28, unsent),
+  usedMemory: harmless(29, unsent),
+  networkSlowScores: harmless(30, unsent),
+  dfs: harmless(31, unsent),
+  isStopping: harmless(32, unsent),
 };
 export interface StoreStats extends Values<typeof storeStats> {}
 export const StoreStats = message<StoreStats>("pdpb.StoreStats", storeStats);
@@ -92,6 +122,8 @@ const storeHeartbeatRequest = {
   header: one(1, RequestHeader),
   stats: one(2, StoreStats),
   supportedFeatures,
+  storeReport: harmless(3, unsent),
+  drAutosyncStatus: harmless(4, unsent),
 };
 export interface StoreHeartbeatRequest extends Values<typeof storeHeartbeatRequest> {}
 export const StoreHeartbeatRequest = message<StoreHeartbeatRequest>(
@@ -145,7 +177,19 @@ export const PutStoreResponse = message<PutStoreResponse>(
 );
 
 /** Sampan counts every read as a get, and every write as a put. */
-const queryStats = { get: uint64(2), put: uint64(7) };
+const queryStats = {
+  get: uint64(2),
+  put: uint64(7),
+  gc: harmless(1, unsent),
+  scan: harmless(3, unsent),
+  coprocessor: harmless(4, unsent),
+  delete: harmless(5, unsent),
+  deleteRange: harmless(6, unsent),
+  prewrite: harmless(8, unsent),
+  acquirePessimisticLock: harmless(9, unsent),
+  commit: harmless(10, unsent),
+  rollback: harmless(11, unsent),
+};
 export interface QueryStats extends Values<typeof queryStats> {}
 export const QueryStats = message<QueryStats>("pdpb.QueryStats", queryStats);
 
@@ -171,6 +215,14 @@ const regionHeartbeatRequest = {
   writeHotDegree: uint32(1004),
   loadSplitKey: bytes(1005),
   estimatedKibibytes: uint64(1006),
+  downPeers: harmless(4, unsent),
+  interval: harmless(12, unsent),
+  replicationStatus: harmless(15, unsent),
+  cpuUsage: harmless(17, unsent),
+  approximateKvSize: harmless(18, unsent),
+  approximateColumnarKvSize: harmless(19, unsent),
+  bucketMeta: harmless(20, unsent),
+  cpuStats: harmless(21, unsent),
 };
 export interface RegionHeartbeatRequest extends Values<typeof regionHeartbeatRequest> {}
 export const RegionHeartbeatRequest = message<RegionHeartbeatRequest>(

@@ -14,6 +14,7 @@ import { BackupRequest, BackupResponse, EncryptionMethod, type File } from "../.
 import type { Draft } from "../../proto/codec.ts";
 import { DownloadRequest, MultiIngestRequest } from "../../proto/import-sstpb.ts";
 import { Op } from "../../proto/kvrpcpb.ts";
+import { FieldRefused } from "../../rpc/handlers.ts";
 import { crc64 } from "../raw/crc64.ts";
 import { call, contextOf, copied, type StoreWorld, withStore } from "../testing/store-world.ts";
 import { writeBytesMaxDefault } from "../write-limits.ts";
@@ -426,4 +427,16 @@ test("a backup outlasts a short outage of its destination, but not a long one", 
     const [response] = await backUp(world, { endVersion: 30n });
     assert.match(response?.error?.msg ?? "", /cannot reach S3/);
   }, backups);
+});
+
+test("BR gets the name of an unsupported field as an error that ends its backup", async () => {
+  await withBackups(async (world) => {
+    const next = () => Promise.reject(new FieldRefused("no replica_read"));
+    const requests = { [Symbol.asyncIterator]: () => ({ next }) };
+    const errors: (string | undefined)[] = [];
+    for await (const { error } of world.store.backup.backup?.(requests, { signal }) ?? [])
+      errors.push(error?.msg);
+    assert.equal(errors[0], "InternalError: cannot back up: no replica_read");
+    assert.equal(errors.at(-1), "the backup has failed");
+  });
 });

@@ -27,7 +27,7 @@ import {
 } from "../../proto/brpb.ts";
 import type { Draft } from "../../proto/codec.ts";
 import type { Context } from "../../proto/kvrpcpb.ts";
-import type { Handlers } from "../../rpc/handlers.ts";
+import { FieldRefused, type Handlers } from "../../rpc/handlers.ts";
 import type { Rejected } from "../commands.ts";
 import type { PlacementDriver } from "../placement.ts";
 import { checkLeaderAfter, clipRange, type KeyRange } from "../regions/region-guard.ts";
@@ -110,18 +110,18 @@ export class BackupService {
     requests: AsyncIterable<BackupRequest>,
     signal: AbortSignal,
   ): AsyncIterable<Response> {
-    for await (const request of requests) {
-      try {
-        return yield* this.#backUp(request, signal);
-      } catch (error) {
-        if (signal.aborted) return;
-        if (!(error instanceof IoError)) throw error;
-        const msg = `cannot back up: ${error.message}`;
-        // The store is stopping, and BR continues on the next leader.
-        if (error.code === "closed") return yield { error: { msg, regionError: { message: msg } } };
-        this.#env.log.warn("backup failed", { error: error.message });
-        yield* lastingFailure(msg, error.code === "refused");
-      }
+    try {
+      for await (const request of requests) return yield* this.#backUp(request, signal);
+    } catch (cause) {
+      if (signal.aborted) return;
+      // BR would repeat a failed call without end.
+      const error = cause instanceof FieldRefused ? invalid(cause.message) : cause;
+      if (!(error instanceof IoError)) throw error;
+      const msg = `cannot back up: ${error.message}`;
+      // The store is stopping, and BR continues on the next leader.
+      if (error.code === "closed") return yield { error: { msg, regionError: { message: msg } } };
+      this.#env.log.warn("backup failed", { error: error.message });
+      yield* lastingFailure(msg, error.code === "refused");
     }
   }
 

@@ -9,7 +9,10 @@ import { TaskFailure } from "./task-errors.ts";
 /** Throws a `TaskFailure`. */
 export function parseTask(record: Uint8Array, apiVersion: ApiVersion): StreamBackupTaskInfo {
   const decoded = StreamBackupTaskInfo.decode(record);
-  if (!decoded.ok) throw unsupported("the task's record in PD is damaged");
+  if (!decoded.ok) {
+    const { code, text } = decoded.error;
+    throw unsupported(code === "unsupported-field" ? text : "the task's record in PD is damaged");
+  }
   if (apiVersion === "v2") {
     throw unsupported("BR's log omits the keys of API V2; use `sampan kv backup --continuous`");
   }

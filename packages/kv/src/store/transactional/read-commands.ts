@@ -21,6 +21,8 @@ import type { TxnCommand, TxnScheduler } from "./txn-scheduler.ts";
 
 /** A command reads this many batches on the store's thread. Later pages are read on another. */
 const foregroundBatches = 3;
+/** A scan of samples reads this many rows at a time. */
+const sampledEntriesMax = 256;
 const noKey = Buffer.alloc(0);
 
 interface ReadCommand<Reply> {
@@ -133,10 +135,11 @@ export const scan: TxnCommand<"scan"> = (scheduler, request, { mayHold }) => {
   // A reverse scan starts below `startKey` and includes `endKey`.
   const range = clipRange(region, reverse ? [endKey, startKey] : [startKey, endKey]);
   if (range === null || limit === 0) return {};
+  const step = request.sampleStep;
   const page = { limit, entriesPerRow: 1, withCommitTs: false };
   const respond = (reader: SnapshotReader) =>
     andThen(
-      runSteps(readPairs(reader, page, limits)),
+      runSteps(readPairs(reader, page, limits, step > 1 ? sampler(step) : undefined)),
       (pairs) => pairs ?? aborted(tooLargeReason(limits)),
     );
   return read(
@@ -151,15 +154,17 @@ function* readPairs(
   reader: SnapshotReader,
   page: { readonly limit: number; readonly entriesPerRow: number; readonly withCommitTs: boolean },
   limits: ResponseLimits,
+  addSamples?: AddRows,
 ): Steps<Draft<ScanResponse> | null> {
   const { limit, entriesPerRow, withCommitTs } = page;
   const layout = { prefixBytes: 0, hasCommitTs: withCommitTs };
   const pairs = new PairsWriter();
   for (let batches = 0; pairs.rows < limit; batches++) {
-    const entriesMax = entriesPerRow * (limit - pairs.rows);
+    const entriesMax = addSamples ? sampledEntriesMax : entriesPerRow * (limit - pairs.rows);
     const batch = yield* wait(reader.next(entriesMax, batches >= foregroundBatches));
     const { follows } = batch;
-    pairs.addPage(batch, limit, layout);
+    if (addSamples === undefined) pairs.addPage(batch, limit, layout);
+    else addSamples(pairs, batch, limit);
     recyclePage(batch.bytes);
     if (typeof follows === "object" && pairs.rows < limit) {
       pairs.addError(keyError({ code: "locked", ...follows }));
@@ -168,6 +173,20 @@ function* readPairs(
     if (follows === "end") break;
   }
   return pairs.finish();
+}
+
+type AddRows = (pairs: PairsWriter, batch: Batch, rowsMax: number) => void;
+
+/** Adds the first of every `step` rows. As in TiKV, a locked key is reported but not counted. */
+function sampler(step: number): AddRows {
+  let seen = 0;
+  return (pairs, { bytes }, rowsMax) => {
+    for (const row = new PageReader(bytes); pairs.rows < rowsMax && row.next(); ) {
+      if (row.isEndOfRange || seen++ % step !== 0) continue;
+      const { keyStart, valueStart, valueEnd } = row;
+      pairs.add(bytes.subarray(keyStart, valueStart), bytes.subarray(valueStart, valueEnd));
+    }
+  };
 }
 
 export function isWithin({ start, end }: KeyRange): (key: Key) => boolean {
