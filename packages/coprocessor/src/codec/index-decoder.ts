@@ -1,5 +1,5 @@
 // Decodes the columns of index entries. The key has the indexed datums and then, unless they are unique,
-// the handle. A global index can have a partition id before the handle. In its format V2, only the key has it.
+// the handle. A global index can have a partition id before the handle. In format V2, only the key has it.
 //
 // A value of up to nine bytes is an integer handle or a placeholder. A longer one has the length of its
 // tail, optionally a version, then optionally a common handle, a partition id and a row of restored data,

@@ -3,7 +3,8 @@
 import { invalidRequest } from "../context.ts";
 import { storedTypeOf } from "../expressions/typed.ts";
 import type { ColumnInfo } from "../request.ts";
-import { checkType, type FieldType, hasFlag } from "../types/field-type.ts";
+import { checkType } from "../types/check-type.ts";
+import { type FieldType, hasFlag } from "../types/field-type.ts";
 import type { Int, Value } from "../types/value.ts";
 import { undecodable } from "./datum.ts";
 import type { Pairs, PairView } from "./pairs.ts";
@@ -26,7 +27,7 @@ export interface PairDecoder {
   load(pair: PairView): void;
   /** Forgets the buffers of the pairs. */
   unload(): void;
-  /** Returns the pairs' cells, or null if only `load` can read them. `load` accepts each row that the result has. */
+  /** Returns the pairs' cells, or null if it cannot. `load` accepts each row that the result has. */
   loadAll(pairs: Pairs): CellRows | null;
   /** Returns where a table's row has a column: in the cell with an id, in its integer handle, or neither. */
   placeOf(index: number): number | "handle" | null;

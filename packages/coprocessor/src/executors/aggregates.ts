@@ -6,10 +6,10 @@ import { invalidRequest } from "../context.ts";
 import type { Expr } from "../expressions/expr.ts";
 import type { Evaluate, Expression } from "../expressions/expression.ts";
 import { hybridFormatter, isHybrid, storedTypeOf } from "../expressions/typed.ts";
+import { checkType } from "../types/check-type.ts";
 import { type Comparator, comparatorOf } from "../types/compare.ts";
 import { addDecimals, decimalFromInt, withCountedDigits } from "../types/decimal.ts";
 import {
-  checkType,
   type EvalType,
   evalTypeOf,
   type FieldType,

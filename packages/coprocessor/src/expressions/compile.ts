@@ -1,7 +1,8 @@
 // Compiles an expression of a request to a closure, and checks its shape and types on the way.
 
 import { type EvalContext, SqlError, unknownErrorCode } from "../context.ts";
-import { checkType, type FieldType, mysqlTypes } from "../types/field-type.ts";
+import { checkType } from "../types/check-type.ts";
+import { type FieldType, mysqlTypes } from "../types/field-type.ts";
 import type { Call } from "./call.ts";
 import { buildInOrder, isEvaluatedRowByRow, isRetriedRowByRow } from "./evaluation-order.ts";
 import { type Expr, exprTypes } from "./expr.ts";
