@@ -4,6 +4,7 @@ import {
   bytes,
   double,
   enumeration,
+  harmless,
   int32,
   int64,
   many,
@@ -14,28 +15,33 @@ import {
   uint64,
   type Values,
 } from "../field.ts";
-import { message } from "../message.ts";
+import { message, strictMessage } from "../message.ts";
 import { ColumnInfo } from "./expression.ts";
+
+const inEnvelope = "the coprocessor request has the timestamp, and fails without one";
 
 const analyzeIndexReq = {
   bucketSize: int64(1),
   numColumns: int32(2),
   cmsketchDepth: int32(3),
   cmsketchWidth: int32(4),
-  sampleSize: int64(5),
+  sampleSize: harmless(5, "only the type TypeSampleIndex samples an index, and it is refused"),
   sketchSize: int64(6),
   topNSize: int32(7),
   version: int32(8),
 };
 export interface AnalyzeIndexReq extends Values<typeof analyzeIndexReq> {}
-export const AnalyzeIndexReq = message<AnalyzeIndexReq>("tipb.AnalyzeIndexReq", analyzeIndexReq);
+export const AnalyzeIndexReq = strictMessage<AnalyzeIndexReq>(
+  "tipb.AnalyzeIndexReq",
+  analyzeIndexReq,
+);
 
 const analyzeColumnGroup = {
   columnOffsets: repeated(int64(1)),
-  prefixLengths: repeated(int64(2)),
+  prefixLengths: harmless(2, "TiDB counts the values of a prefix index by scanning that index"),
 };
 export interface AnalyzeColumnGroup extends Values<typeof analyzeColumnGroup> {}
-export const AnalyzeColumnGroup = message<AnalyzeColumnGroup>(
+export const AnalyzeColumnGroup = strictMessage<AnalyzeColumnGroup>(
   "tipb.AnalyzeColumnGroup",
   analyzeColumnGroup,
 );
@@ -48,26 +54,31 @@ const analyzeColumnsReq = {
   cmsketchDepth: int32(5),
   cmsketchWidth: int32(6),
   primaryColumnIds: repeated(int64(7)),
-  version: int32(8),
+  version: harmless(8, "the request's type decides the form of the columns' statistics"),
   primaryPrefixColumnIds: repeated(int64(9)),
   columnGroups: many(10, AnalyzeColumnGroup),
   sampleRate: double(11),
+  ndvRate: harmless(
+    12,
+    "it allows a store to count distinct values in a sample, instead of in all rows",
+  ),
 };
 export interface AnalyzeColumnsReq extends Values<typeof analyzeColumnsReq> {}
-export const AnalyzeColumnsReq = message<AnalyzeColumnsReq>(
+export const AnalyzeColumnsReq = strictMessage<AnalyzeColumnsReq>(
   "tipb.AnalyzeColumnsReq",
   analyzeColumnsReq,
 );
 
 const analyzeReq = {
   tp: enumeration(1),
+  startTsFallback: harmless(2, inEnvelope),
   flags: uint64(3),
-  timeZoneOffset: int64(4),
+  timeZoneOffset: harmless(4, "statistics hold timestamps in UTC, as they are stored"),
   idxReq: one(5, AnalyzeIndexReq),
   colReq: one(6, AnalyzeColumnsReq),
 };
 export interface AnalyzeReq extends Values<typeof analyzeReq> {}
-export const AnalyzeReq = message<AnalyzeReq>("tipb.AnalyzeReq", analyzeReq);
+export const AnalyzeReq = strictMessage<AnalyzeReq>("tipb.AnalyzeReq", analyzeReq);
 
 const bucket = {
   count: int64(1),
@@ -182,17 +193,22 @@ const checksumRewriteRule = {
   newPrefix: bytes(2),
 };
 export interface ChecksumRewriteRule extends Values<typeof checksumRewriteRule> {}
-export const ChecksumRewriteRule = message<ChecksumRewriteRule>(
+export const ChecksumRewriteRule = strictMessage<ChecksumRewriteRule>(
   "tipb.ChecksumRewriteRule",
   checksumRewriteRule,
 );
 
 const checksumRequest = {
+  startTsFallback: harmless(1, inEnvelope),
+  scanOn: harmless(2, "the checksums of rows and of index entries are computed in the same way"),
   algorithm: enumeration(3),
   rule: one(4, ChecksumRewriteRule),
 };
 export interface ChecksumRequest extends Values<typeof checksumRequest> {}
-export const ChecksumRequest = message<ChecksumRequest>("tipb.ChecksumRequest", checksumRequest);
+export const ChecksumRequest = strictMessage<ChecksumRequest>(
+  "tipb.ChecksumRequest",
+  checksumRequest,
+);
 
 const checksumResponse = {
   checksum: uint64(1),

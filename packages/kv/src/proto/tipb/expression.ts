@@ -5,16 +5,20 @@ import {
   bool,
   bytes,
   enumeration,
+  harmless,
   int32,
   int64,
   many,
   one,
+  refused,
   repeated,
   string,
   uint32,
   type Values,
 } from "../field.ts";
-import { message, recursive } from "../message.ts";
+import { recursive, strictMessage } from "../message.ts";
+
+const storedAsElements = "an index holds each element of an array alone, and `tp` is its type";
 
 const fieldType = {
   tp: int32(1),
@@ -24,10 +28,10 @@ const fieldType = {
   collate: int32(5),
   charset: string(6),
   elems: repeated(string(7)),
-  array: bool(8),
+  array: harmless(8, storedAsElements),
 };
 export interface FieldType extends Values<typeof fieldType> {}
-export const FieldType = message<FieldType>("tipb.FieldType", fieldType);
+export const FieldType = strictMessage<FieldType>("tipb.FieldType", fieldType);
 
 const columnInfo = {
   columnId: int64(1),
@@ -39,10 +43,10 @@ const columnInfo = {
   elems: repeated(string(7)),
   defaultVal: bytes(8),
   pkHandle: bool(21),
-  array: bool(22),
+  array: harmless(22, storedAsElements),
 };
 export interface ColumnInfo extends Values<typeof columnInfo> {}
-export const ColumnInfo = message<ColumnInfo>("tipb.ColumnInfo", columnInfo);
+export const ColumnInfo = strictMessage<ColumnInfo>("tipb.ColumnInfo", columnInfo);
 
 export interface Expr {
   readonly tp: number;
@@ -51,26 +55,27 @@ export interface Expr {
   readonly sig: number;
   readonly fieldType: FieldType | null;
   readonly hasDistinct: boolean;
-  readonly orderBy: readonly ByItem[];
   readonly aggFuncMode: number;
-}
-
-export interface ByItem {
-  readonly expr: Expr | null;
-  readonly desc: boolean;
 }
 
 const nestedExpr: Message<Expr> = recursive("tipb.Expr", () => Expr);
 
-export const ByItem = message<ByItem>("tipb.ByItem", { expr: one(1, nestedExpr), desc: bool(2) });
-
-export const Expr = message<Expr>("tipb.Expr", {
+export const Expr = strictMessage<Expr>("tipb.Expr", {
   tp: enumeration(1),
   val: bytes(2),
   children: many(3, nestedExpr),
   sig: enumeration(4),
   fieldType: one(5, FieldType),
+  rpnArgsLen: refused(6),
   hasDistinct: bool(7),
-  orderBy: many(8, ByItem),
+  orderBy: refused(8),
   aggFuncMode: enumeration(9),
 });
+
+const byItem = {
+  expr: one(1, Expr),
+  desc: bool(2),
+  rpnExpr: refused(3),
+};
+export interface ByItem extends Values<typeof byItem> {}
+export const ByItem = strictMessage<ByItem>("tipb.ByItem", byItem);

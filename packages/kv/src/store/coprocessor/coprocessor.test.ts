@@ -111,7 +111,7 @@ for (const [where, options] of setups) {
     }
   });
 
-  test(`a scan ${where} reads the commit timestamp of each row, and waits for a committed lock`, async (t) => {
+  test(`a scan ${where} reads commit timestamps, and stops at a committed lock`, async (t) => {
     const { prewrite, query, write } = await openTableStore(t, options);
     await write(10n, rows(300));
     await write(20n, [
@@ -297,17 +297,45 @@ test("a checksum covers keys and values, with a rewritten prefix", async (t) => 
 
 test("a request that is too deep, unknown or without a timestamp gets an error", async (t) => {
   const { query } = await openTableStore(t);
-  for (const nest of [
-    (expr: Draft<tipb.Expr>) => ({ children: [expr] }),
-    (expr: Draft<tipb.Expr>) => ({ orderBy: [{ expr }] }),
-  ]) {
-    let expr: Draft<tipb.Expr> = {};
-    for (let depth = 0; depth <= depthMax; depth++) expr = nest(expr);
-    const data = scanOf(false, { tp: 2, selection: { conditions: [expr] } });
-    assert.match((await query({ data })).otherError, /tipb.Expr is nested more than 1000 deep/);
-  }
+  let expr: Draft<tipb.Expr> = {};
+  for (let depth = 0; depth <= depthMax; depth++) expr = { children: [expr] };
+  const data = scanOf(false, { tp: 2, selection: { conditions: [expr] } });
+  assert.match((await query({ data })).otherError, /tipb.Expr is nested more than 1000 deep/);
   assert.match((await query({ tp: 99n })).otherError, /requests of type 99/);
   assert.match((await query({ startTs: 0n })).otherError, /no start_ts/);
+});
+
+test("a field of a plan that is refused or unknown is an error that names it", async (t) => {
+  const { query, write } = await openTableStore(t);
+  await write(10n, rows(2));
+  const field = (number: number, ...parts: readonly Uint8Array[]): Buffer => {
+    const [tag, body] = [number * 8 + 2, Buffer.concat(parts)];
+    const tagBytes = tag < 128 ? [tag] : [(tag & 127) | 128, tag >> 7];
+    return Buffer.concat([Buffer.of(...tagBytes, body.length), body]);
+  };
+  const set = Buffer.of(8, 1);
+  const scan = tipb.TableScan.encode({ columns });
+  const plan = (...executor: readonly Uint8Array[]) =>
+    Buffer.concat([field(2, ...executor), tipb.DAGRequest.encode({ outputOffsets: [1] })]);
+  const { analyze, checksum, dag } = RequestType;
+  const cases = [
+    [dag, plan(field(2, scan), field(24, set)), "field index_lookup of tipb.Executor"],
+    [
+      dag,
+      plan(field(2, scan, field(10, set))),
+      "field pushed_down_filter_conditions of tipb.TableScan",
+    ],
+    [dag, plan(field(2, scan, field(2, field(99, set)))), "unknown field 99 of tipb.ColumnInfo"],
+    [dag, field(2, field(4, field(1, field(3, field(99, set))))), "unknown field 99 of tipb.Expr"],
+    [dag, field(99, set), "unknown field 99 of tipb.DAGRequest"],
+    [analyze, field(6, field(99, set)), "unknown field 99 of tipb.AnalyzeColumnsReq"],
+    [checksum, field(99, set), "unknown field 99 of tipb.ChecksumRequest"],
+  ] as const;
+  for (const [tp, data, name] of cases) {
+    assert.equal((await query({ tp, data })).otherError, `Sampan does not support the ${name}`);
+  }
+  const withHarmless = plan(field(2, scan, field(11, set)), field(10, Buffer.from("TableScan_1")));
+  assert.deepEqual(textsOf(await query({ data: withHarmless })), ["row 0", "row 1"]);
 });
 
 test("a damaged request always gets a response", async (t) => {

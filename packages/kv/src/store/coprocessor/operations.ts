@@ -11,7 +11,7 @@ import {
   startAnalysis,
   startExecution,
 } from "@sampan/coprocessor";
-import type { Message } from "../../proto/codec.ts";
+import type { DecodeError, Message } from "../../proto/codec.ts";
 import { RequestType } from "../../proto/coprocessor.ts";
 import * as tipb from "../../proto/tipb.ts";
 import { WireWriter } from "../../proto/writer.ts";
@@ -64,9 +64,13 @@ export function operationOf(
   throw new Error(`Sampan does not support coprocessor requests of type ${tp}`);
 }
 
+export function whyUndecodable({ code, text }: DecodeError): string {
+  return code === "malformed-message" ? `malformed coprocessor request: ${text}` : text;
+}
+
 function decode<Value>(message: Message<Value>, data: Uint8Array): Value {
   const decoded = message.decode(data);
-  if (!decoded.ok) throw new Error(`malformed coprocessor request: ${decoded.error.text}`);
+  if (!decoded.ok) throw new Error(whyUndecodable(decoded.error));
   return decoded.value;
 }
 

@@ -13,6 +13,7 @@ import {
 import { DAGRequest, SelectResponse } from "../../proto/tipb.ts";
 import type { Call } from "../../rpc/handlers.ts";
 import type { Command } from "../commands.ts";
+import { whyUndecodable } from "./operations.ts";
 
 const pageRowsDefault = 32_768n;
 
@@ -27,7 +28,7 @@ export async function* streamPages(
     const otherError =
       decoded === null
         ? `a coprocessor request of type ${request.tp} cannot be streamed`
-        : `malformed coprocessor request: ${decoded.error.text}`;
+        : whyUndecodable(decoded.error);
     yield failure({ otherError }, otherError);
     return;
   }
