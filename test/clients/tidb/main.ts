@@ -19,12 +19,13 @@ import { javaChecks } from "./java-client.ts";
 import { keyStages } from "./keys.ts";
 import { pitrChecks } from "./pitr/pitr.ts";
 import { type QueryOptions, queryChecks } from "./queries/queries.ts";
-import { recordCheck } from "./queries/record.ts";
+import { recordChecks } from "./queries/record.ts";
 import { recoveryChecks } from "./recovery.ts";
 import { gcChecks, sqlChecks } from "./scenarios.ts";
 import {
   type Site,
   startNodes,
+  startRealTikv,
   startTidb,
   type TidbOptions,
   tidbNeed,
@@ -53,11 +54,11 @@ Parts (default: sql gc):
   undo     FLASHBACK CLUSTER beside a store of 0.3.0, after its upgrade, and with a kill
   bulk     pipelined transactions (tidb_dml_type = 'bulk')
   lacks    statements that need what the store lacks, such as TiFlash
-  queries  random queries, with and without pushdown
+  queries  random queries, with and without pushdown; on a real TiKV too, if BENCH_TIKV is set
   files    TiDB's own SQL test files, which must have exactly the known failures
   locks    TiDB's own Go tests of pessimistic transactions, which it compiles first
   java     TiSpark's data path: table reads with TiKV's Java client, which it builds first
-  record   rewrite the recorded requests that the unit tests replay
+  record   rewrite the recorded requests that the unit tests replay; with BENCH_TIKV, the corner cases too
 
   --install        build TiDB and, if a part needs it, br; TIDB_SERVER and BR can give their paths
   --nodes N        run sql, gc and bulk on N nodes; can be repeated; default: 1 and 3
@@ -68,6 +69,7 @@ Parts (default: sql gc):
   --file NAME      run only this SQL file, such as executor/insert; can be repeated
   --port N         run queries and files on the TiDB at this local port, instead of starting one
   --unistore N     the same for the TiDB on unistore
+  --tikv N         the same for the TiDB on TiKV
 `;
 
 interface Options extends BankOptions, QueryOptions {
@@ -77,6 +79,7 @@ interface Options extends BankOptions, QueryOptions {
   readonly files: readonly string[];
   readonly port: number | undefined;
   readonly unistore: number | undefined;
+  readonly tikv: number | undefined;
 }
 
 const partsWithBr = ["keys", "pitr"];
@@ -118,7 +121,7 @@ function stagesOf(options: Options): Stage[] {
     stages.push({ subject: `TiDB (bulk, ${nodes})`, prepare: (site) => bulkChecks(nodes, site) });
   }
   const others: Readonly<Record<string, Stage["prepare"]>> = {
-    record: async (site) => [await recordCheck(options.seed, site)],
+    record: async (site) => recordChecks(options.seed, await startOnTikv(options, site), site),
     bank: async (site) => [bankCheck(await startTwoServers(3, site), options, site)],
     recover: (site) => recoveryChecks(options.seed, site),
     sick: (site) => sickChecks(options.seed, site),
@@ -134,7 +137,10 @@ function stagesOf(options: Options): Stage[] {
     ],
     locks: pessimisticChecks,
     java: javaChecks,
-    queries: async (site) => queryChecks(await startPair(options, {}, site), options, site),
+    queries: async (site) => {
+      const pair = await startPair(options, {}, site);
+      return queryChecks({ ...pair, tikv: await startOnTikv(options, site) }, options, site);
+    },
     files: async (site) => [
       filesCheck(await startPair(options, recordedServer, site), options.files),
     ],
@@ -162,6 +168,12 @@ async function startPair(options: Options, server: Omit<TidbOptions, "pd">, site
   };
 }
 
+/** Starts a TiDB on a real TiKV. Returns null unless BENCH_TIKV or --tikv is given. */
+async function startOnTikv(options: Options, site: Site): Promise<number | null> {
+  if (options.tikv !== undefined || !process.env["BENCH_TIKV"]) return options.tikv ?? null;
+  return startTidb(await startRealTikv(site), site);
+}
+
 function readOptions(): Options {
   try {
     const { values, positionals } = parseArgs({
@@ -176,6 +188,7 @@ function readOptions(): Options {
         file: { type: "string", multiple: true, default: [] },
         port: { type: "string" },
         unistore: { type: "string" },
+        tikv: { type: "string" },
         help: { type: "boolean", default: false },
       },
     });
@@ -197,6 +210,7 @@ function readOptions(): Options {
       files: values.file,
       port: values.port === undefined ? undefined : wholeNumber(values.port),
       unistore: values.unistore === undefined ? undefined : wholeNumber(values.unistore),
+      tikv: values.tikv === undefined ? undefined : wholeNumber(values.tikv),
     };
   } catch (error) {
     process.stderr.write(`${error instanceof Error ? error.message : error}\n${usage}`);

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { freeAddress, freePort } from "@sampan/env/testing/ports";
 import { startDaemon } from "../../harness/command.ts";
 import { root } from "../../harness/root.ts";
+import { startTikv, type TikvCluster } from "../../harness/tikv.ts";
 import { eventually } from "../../harness/wait.ts";
 import { ownProgram, programFolder } from "../built-programs.ts";
 import type { BuiltNeed, Workspace } from "../client.ts";
@@ -64,6 +65,13 @@ export async function startNodes(
     pd,
     ...(await start(args, { environment, logFile, sign: "The cluster is ready." }, site)),
   };
+}
+
+/** Runs one store of the real TiKV, and its PD. Throws unless BENCH_TIKV names their folder. */
+export async function startRealTikv(site: Site): Promise<TikvCluster> {
+  const cluster = await startTikv(join(site.folder, "tikv"));
+  site.atEnd(cluster.stop);
+  return cluster;
 }
 
 export interface TidbOptions {

@@ -1,9 +1,9 @@
 // Replays requests that a real TiDB sent. When they were recorded, TiDB computed the same rows without
-// pushdown. `npm run clients -- tidb record` records them again.
+// pushdown, or got them from TiKV. `npm run clients -- tidb record` records them again.
 
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
-import { test } from "node:test";
+import { readdirSync, readFileSync } from "node:fs";
+import { type TestContext, test } from "node:test";
 import { gunzipSync } from "node:zlib";
 import { Request } from "../proto/coprocessor.ts";
 import { Op } from "../proto/kvrpcpb.ts";
@@ -21,7 +21,7 @@ interface Recording {
   }[];
 }
 
-const file = new URL("../../src/store/testdata/tidb-requests.json.gz", import.meta.url);
+const folder = new URL("../../src/store/testdata/", import.meta.url);
 const bytesOf = (text: string): Buffer => Buffer.from(text, "base64");
 
 /** Leaves out the execution summaries, which hold times. */
@@ -36,7 +36,11 @@ function resultOf(data: Uint8Array): object {
   };
 }
 
-test("requests recorded from TiDB get the recorded rows", async (t) => {
+for (const name of readdirSync(folder).filter((each) => each.endsWith(".json.gz"))) {
+  test(`the requests in ${name} get the recorded rows`, (t) => replay(new URL(name, folder), t));
+}
+
+async function replay(file: URL, t: TestContext): Promise<void> {
   const { store, context: contextOf } = await openTableStore(t);
   const { pairs, calls }: Recording = JSON.parse(gunzipSync(readFileSync(file)).toString());
   assert.ok(calls.length > 0);
@@ -67,4 +71,4 @@ test("requests recorded from TiDB get the recorded rows", async (t) => {
       { sql, otherError: "", ...resultOf(bytesOf(reply)) },
     );
   }
-});
+}

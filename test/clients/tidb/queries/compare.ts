@@ -14,7 +14,8 @@ import {
 } from "./query.ts";
 import { columnsIn, rowCount } from "./tables.ts";
 
-export interface Mismatch {
+/** The answers to a query with and without pushdown. */
+export interface Comparison {
   readonly query: Query;
   readonly pushed: Answer;
   readonly unpushed: Answer;
@@ -36,15 +37,17 @@ const storeFault = /other error|malformed|does not implement/;
 export interface Observer {
   /** Is given the arguments of the store's operators, as EXPLAIN shows them. */
   onPushed?(plan: string): void;
+  /** Is given the answers to each query that is pushed down. */
+  onAnswered?(comparison: Comparison): void;
   /** Is given the differences that are no failure, but that a user would still see. */
-  onSetAside?(difference: Mismatch, verdict: Verdict): void;
+  onSetAside?(difference: Comparison, verdict: Verdict): void;
 }
 
 export async function compare(
   query: Query,
   { tested, unistore }: Sessions,
   observer: Observer = {},
-): Promise<Verdict | Mismatch> {
+): Promise<Verdict | Comparison> {
   const operators = await storeOperators(tested, query, pushedSql(query));
   if (!operators.some(({ name }) => name.includes(query.operator))) return "not pushed";
   observer.onPushed?.(operators.map(({ info }) => info).join(" "));
@@ -57,6 +60,7 @@ export async function compare(
     answer(session, `${query.settings}; ${sql}`, query);
   const unpushed = agree(pushed, independent) ? independent : await ask(tested, unpushedSql(query));
   const mismatch = { query, pushed, unpushed };
+  observer.onAnswered?.(mismatch);
   const setAside = (verdict: Verdict): Verdict => {
     observer.onSetAside?.(mismatch, verdict);
     return verdict;
@@ -85,7 +89,7 @@ export async function compare(
 
 /** `independent` is the answer of TiDB on unistore, without pushdown. */
 async function limitationOf(
-  { query, pushed, unpushed }: Mismatch,
+  { query, pushed, unpushed }: Comparison,
   independent: Answer,
   { tested, unistore }: Sessions,
 ): Promise<Excuse | null> {
@@ -255,7 +259,7 @@ export async function assertUnpushed(query: Query, session: Session): Promise<vo
 }
 
 /** Descends into the first operand whose values differ, and then halves the rows. */
-export async function shrink(mismatch: Mismatch, sessions: Sessions): Promise<Mismatch> {
+export async function shrink(mismatch: Comparison, sessions: Sessions): Promise<Comparison> {
   const { table, settings, expressions, shape } = mismatch.query;
   const attempt = async (expression: Expression, first: number, last: number) => {
     const verdict = await compare(
@@ -282,11 +286,11 @@ export async function shrink(mismatch: Mismatch, sessions: Sessions): Promise<Mi
 }
 
 /** The function or the form of query that a reduced mismatch points to. */
-export function culprit({ query }: Mismatch): string {
+export function culprit({ query }: Comparison): string {
   return (query.shape === "values" && query.expressions[0]?.template) || query.shape;
 }
 
-export function summarize({ query, pushed, unpushed }: Mismatch): string[] {
+export function summarize({ query, pushed, unpushed }: Comparison): string[] {
   const only = (one: Answer, other: Answer) =>
     isError(one)
       ? errorText(one)
@@ -298,7 +302,7 @@ export function summarize({ query, pushed, unpushed }: Mismatch): string[] {
   ];
 }
 
-export async function describe(mismatch: Mismatch, session: Session): Promise<string> {
+export async function describe(mismatch: Comparison, session: Session): Promise<string> {
   const { query } = mismatch;
   const lines = [`${query.settings};`, ...summarize(mismatch)];
   const [n, last] = query.range ?? [];
@@ -325,7 +329,7 @@ async function storeOperators(session: Session, { settings }: Query, sql: string
     .map((row) => ({ name: row[0] ?? "", info: row[4] ?? "" }));
 }
 
-async function answer(session: Session, sql: string, { isOrdered }: Query): Promise<Answer> {
+export async function answer(session: Session, sql: string, { isOrdered }: Query): Promise<Answer> {
   const replies = await session.attempt(sql);
   if (isError(replies)) return replies;
   const lines = (replies.at(-1)?.rows ?? []).map((row) => row.map(show).join(", "));

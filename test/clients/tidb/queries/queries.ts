@@ -1,4 +1,5 @@
-// Seeded random queries must give the same rows with pushdown as without it.
+// Seeded random queries must give the same rows with pushdown as without it. Where a real TiKV runs
+// them too, it must not do better than the store.
 
 import assert from "node:assert/strict";
 import { pushedDownFunctions } from "@sampan/coprocessor/pushdown";
@@ -6,9 +7,12 @@ import { createSimulatedRandom } from "@sampan/env/simulated";
 import type { Check } from "../../client.ts";
 import { openSession, type Site } from "../servers.ts";
 import type { Login, Session } from "../sql.ts";
+import { judgeByTikv } from "./beside-tikv.ts";
 import { exceededCeilings } from "./ceilings.ts";
 import {
+  answer,
   assertUnpushed,
+  type Comparison,
   compare,
   culprit,
   describe,
@@ -16,7 +20,8 @@ import {
   shrink,
   summarize,
 } from "./compare.ts";
-import { randomQuery } from "./query.ts";
+import { checkCornerCases, openCorners } from "./corner-cases.ts";
+import { pushedSql, randomQuery } from "./query.ts";
 import { createTable, rowCount, type Table, tables } from "./tables.ts";
 
 export interface QueryOptions {
@@ -24,6 +29,15 @@ export interface QueryOptions {
   readonly seed: number;
   readonly first: number;
   readonly count: number;
+}
+
+export interface Ports extends Readonly<Record<keyof Sessions, number>> {
+  /** The port of a TiDB on a real TiKV, if there is one. */
+  readonly tikv: number | null;
+}
+
+interface Connections extends Sessions {
+  readonly tikv: Session | null;
 }
 
 /** Mismatches beyond this number for one function are only counted. */
@@ -43,7 +57,7 @@ const serverSettings = [
 ];
 
 export async function queryChecks(
-  ports: Readonly<Record<keyof Sessions, number>>,
+  ports: Ports,
   options: QueryOptions,
   site: Site,
 ): Promise<Check[]> {
@@ -52,20 +66,27 @@ export async function queryChecks(
     const session = await openTables(port, fixture, site);
     await session.rows(`set ${serverSettings.map((setting) => `global ${setting}`).join(", ")}`);
   };
-  await Promise.all([prepare(ports.tested), prepare(ports.unistore)]);
+  await Promise.all([ports.tested, ports.unistore, ports.tikv ?? []].flat().map(prepare));
   const login = { database: databaseOf(options.seed) };
-  const openPair = async (): Promise<Sessions> => ({
+  const openAll = async (): Promise<Connections> => ({
     tested: await openLasting(ports.tested, site, login),
     unistore: await openLasting(ports.unistore, site, login),
+    tikv: ports.tikv === null ? null : await openLasting(ports.tikv, site, login),
   });
-  const pairs = await Promise.all(Array.from({ length: concurrency }, openPair));
-  return [
-    { name: "scans the rows that point reads return", run: () => checkScans(pairs) },
+  const workers = await Promise.all(Array.from({ length: concurrency }, openAll));
+  const { tikv } = ports;
+  const beside = tikv === null ? "" : ", beside TiKV";
+  const checks = [
+    { name: "scans the rows that point reads return", run: () => checkScans(workers) },
     {
-      name: `answers ${options.count} random queries alike with and without pushdown`,
-      run: () => checkQueries(pairs, options),
+      name: `answers ${options.count} random queries alike with and without pushdown${beside}`,
+      run: () => checkQueries(workers, options),
     },
   ];
+  if (tikv === null) return checks;
+  const checkCorners = async () =>
+    checkCornerCases(await openCorners(ports.tested, site), await openCorners(tikv, site));
+  return [...checks, { name: "gives TiKV's rows in the known corner cases", run: checkCorners }];
 }
 
 /**
@@ -115,21 +136,22 @@ export async function openTables(
 }
 
 /** A point read is decoded by TiDB, so it checks the scan itself. */
-async function checkScans(pairs: readonly Sessions[]): Promise<void> {
+async function checkScans(workers: readonly Sessions[]): Promise<void> {
   for (const { name, id } of tables) {
-    const scanned = await pairs[0]?.tested.rows(`select * from ${name} use index () order by n`);
+    const scanned = await workers[0]?.tested.rows(`select * from ${name} use index () order by n`);
     const reads = Array.from({ length: rowCount }, (_, n) =>
-      pairs[n % pairs.length]?.tested.rows(`select * from ${name} where id = ${id[1](n)}`),
+      workers[n % workers.length]?.tested.rows(`select * from ${name} where id = ${id[1](n)}`),
     );
     assert.deepEqual(scanned, (await Promise.all(reads)).flat());
   }
 }
 
 async function checkQueries(
-  pairs: readonly Sessions[],
+  workers: readonly Connections[],
   { seed, first, count }: QueryOptions,
 ): Promise<void> {
   const verdicts = new Map<string, number>();
+  const tikvVerdicts = new Map<string, number>();
   const culprits = new Map<string, number>();
   const operators = new Map<string, number>();
   const functions = new Set<string>();
@@ -137,10 +159,16 @@ async function checkQueries(
     counts.set(key, (counts.get(key) ?? 0) + 1);
   const list = (counts: Map<string, number>) =>
     [...counts].sort((a, b) => b[1] - a[1]).map(([name, times]) => `${times} ${name}`);
-  const checkOne = async (number: number, sessions: Sessions) => {
+  const replayOf = (number: number) =>
+    `replay: npm run clients -- tidb queries --seed ${seed} --first ${number} --count 1`;
+  const report = (name: string, details: readonly string[]) =>
+    console.log(`mismatch in ${name}\n${details.join("\n").replace(/^/gm, "     ")}`);
+  const checkOne = async (number: number, sessions: Connections) => {
     const query = randomQuery(createSimulatedRandom(seed, `query ${number}`));
     if (number % unpushedCheckEvery === 0) await assertUnpushed(query, sessions.tested);
+    let comparison = null as Comparison | null;
     const verdict = await compare(query, sessions, {
+      onAnswered: (answers) => (comparison = answers),
       onPushed(plan) {
         add(operators, query.operator);
         for (const [name] of plan.matchAll(/\w+(?=\()/g)) functions.add(name);
@@ -149,19 +177,26 @@ async function checkQueries(
         console.log(`     query ${number}, ${reason}: ${summarize(difference).join(" ")}`),
     });
     add(verdicts, typeof verdict === "string" ? verdict : "mismatches");
-    if (typeof verdict === "string") return;
+    if (typeof verdict === "string") {
+      if (sessions.tikv === null || comparison === null) return;
+      const onTikv = await answer(sessions.tikv, `${query.settings}; ${pushedSql(query)}`, query);
+      const judged = judgeByTikv(comparison, onTikv, verdict);
+      add(tikvVerdicts, judged ?? "mismatches");
+      if (judged !== null) return;
+      const name = `a query in which only TiKV agrees with TiDB (${verdict})`;
+      add(culprits, name);
+      return report(name, [await describe(comparison, sessions.tested), replayOf(number)]);
+    }
     const smallest = await shrink(verdict, sessions);
     const name = culprit(smallest);
     add(culprits, name);
     if ((culprits.get(name) ?? 0) > examplesMax) return;
-    const replay = `npm run clients -- tidb queries --seed ${seed} --first ${number} --count 1`;
-    const details = `${await describe(smallest, sessions.tested)}\nreplay: ${replay}`;
-    console.log(`mismatch in ${name}\n${details.replace(/^/gm, "     ")}`);
+    report(name, [await describe(smallest, sessions.tested), replayOf(number)]);
   };
   let started = 0;
   // A query that is not pushed down does not count.
   const counted = () => started - (verdicts.get("not pushed") ?? 0);
-  const work = async (sessions: Sessions) => {
+  const work = async (sessions: Connections) => {
     for (let done = 0; counted() < count; done += 1) {
       assert.ok(started < 100 + 2 * counted(), "TiDB pushes down fewer than half of the queries");
       const number = first + started;
@@ -172,8 +207,9 @@ async function checkQueries(
       await checkOne(number, sessions);
     }
   };
-  await Promise.all(pairs.map(work));
+  await Promise.all(workers.map(work));
   console.log(`     ${list(verdicts).join(", ")}`);
+  if (tikvVerdicts.size > 0) console.log(`     beside TiKV: ${list(tikvVerdicts).join("; ")}`);
   console.log(`     by pushed-down operator: ${list(operators).join(", ")}`);
   const missing = Object.keys(pushedDownFunctions).filter((name) => !functions.has(name));
   console.log(`     functions that no query pushed down: ${missing.join(", ") || "none"}`);
