@@ -11,6 +11,7 @@ const parts: Readonly<Record<string, string>> = {
   blobs: "the conformance suite of blob stores",
   destination: "the conformance suite of backup destinations",
   crash: "kills a registry during pushes, and checks every acknowledged write",
+  released: "opens the blobs, uploads and backup that release 0.6.0 wrote",
   rebuild: "rebuilds lost metadata from the journal",
   oci: "the OCI conformance suite (needs Go)",
   scrub: "finds a changed, a missing and an archived blob",
@@ -22,7 +23,7 @@ const parts: Readonly<Record<string, string>> = {
   paging: "lists more blobs than one response holds",
   large: "pushes and pulls 2 GiB in 256 MiB of memory",
 };
-const shortParts = ["blobs", "destination", "crash"];
+const shortParts = ["blobs", "destination", "crash", "released"];
 
 const usage = `usage: npm run azure -- [--short] [PART…]
 

@@ -33,7 +33,7 @@ test("an agent of release 0.3.0 keeps its identity and serves from its cache", a
   await checkAgent(await openFixture(context, "agent-0.3.0"));
 });
 
-for (const version of ["0.4.0", "0.5.0"]) {
+for (const version of ["0.4.0", "0.5.0", "0.6.0"]) {
   test(`an agent of release ${version} also serves ranges of a partly read layer`, async (context) => {
     const fixture = await openFixture(context, `agent-${version}`);
     const origin = await checkAgent(fixture);

@@ -3,36 +3,13 @@
 // upload's ID.
 
 import assert from "node:assert/strict";
-import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { startTestS3 } from "@sampan/registry/blobs/s3/testing";
-import { formatAddress } from "@sampan/server/config";
+import { checkBlobsAndUploads, type RecordedObject } from "./bucket.ts";
 import { openFixture } from "./fixture.ts";
-import {
-  assertContent,
-  assertUndamaged,
-  createClient,
-  type RecordedContent,
-} from "./registry-client.ts";
-import { registryRole } from "./sandbox.ts";
-
-interface Expected {
-  readonly content: RecordedContent;
-  /** One is shorter than a part, and one has a part and a tail. Since 0.4.0, one is staged in its record. */
-  readonly uploads: readonly {
-    readonly location: string;
-    readonly sentBytes: number;
-    readonly rest: string;
-    readonly digest: string;
-  }[];
-}
 
 interface RecordedBucket {
-  readonly objects: readonly {
-    readonly key: string;
-    readonly base64: string;
-    readonly metadata: Readonly<Record<string, string>>;
-  }[];
+  readonly objects: readonly RecordedObject[];
   readonly multiparts: readonly {
     readonly id: string;
     readonly key: string;
@@ -50,11 +27,9 @@ async function checkBucket(
   archive: string,
   uploadCount: number,
 ): Promise<void> {
-  const { sandbox, path, createEnv, read } = await openFixture(context, archive);
-  const { content, uploads } = await read<Expected>("expected.json");
-  const { objects, multiparts } = await read<RecordedBucket>("bucket.json");
-  const env = createEnv();
-  const { bucket, endpoint, close } = await startTestS3(env.clock, {
+  const fixture = await openFixture(context, archive);
+  const { objects, multiparts } = await fixture.read<RecordedBucket>("bucket.json");
+  const { bucket, endpoint, close } = await startTestS3(fixture.createEnv().clock, {
     bucket: "blobs",
     accessKeyId: "test",
   });
@@ -67,23 +42,12 @@ async function checkBucket(
       bucket.putPart(id, number, Buffer.from(base64, "base64"));
   }
   const flags = {
-    supernodeListen: "off",
     blobs: "s3://blobs/registry",
     s3Endpoint: endpoint,
     s3AccessKey: "test",
     s3SecretKey: "test",
   };
-  const { listen } = await sandbox.start(registryRole(env, join(path, "data"), flags));
-  const send = createClient(`http://${formatAddress(listen)}`);
-
-  await assertContent(send, content);
-  assert.deepEqual([uploads.length, multiparts.length], [uploadCount, 1]);
-  for (const { location, sentBytes, rest, digest } of uploads) {
-    assert.equal((await send("GET", location)).headers.get("range"), `0-${sentBytes - 1}`);
-    const last = { body: Buffer.from(rest), type: "application/octet-stream" };
-    assert.equal((await send("PUT", `${location}?digest=${digest}`, last)).status, 201);
-    await assertContent(send, [[`/v2/library/app/blobs/${digest}`, digest]]);
-  }
+  assert.equal(bucket.multiparts.size, 1);
+  await checkBlobsAndUploads(fixture, flags, uploadCount);
   assert.equal(bucket.multiparts.size, 0);
-  await assertUndamaged(send, 1);
 }

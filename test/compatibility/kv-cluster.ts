@@ -23,6 +23,8 @@ export interface Cluster {
 }
 
 const nodes = [1, 2, 3];
+/** The environment that opens the backups of the archives. */
+export const passphrase = { SAMPAN_BACKUP_PASSPHRASE: "backup-passphrase" };
 
 /**
  * The nodes have stored each other's addresses, which follow `firstPort`. A test run holds that port
@@ -68,8 +70,7 @@ export async function restoreCluster(
 ): Promise<Cluster> {
   const { sandbox, path, createEnv } = fixture;
   const { pd } = await sandbox.start(kvRole(join(path, "restored"), flags, createEnv()));
-  const environment = { SAMPAN_BACKUP_PASSPHRASE: "backup-passphrase" };
-  await sampanKv(pd, ["restore", join(path, source), ...args], environment);
+  await sampanKv(pd, ["restore", join(path, source), ...args], passphrase);
   return clusterAt(fixture, [pd]);
 }
 

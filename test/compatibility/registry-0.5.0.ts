@@ -42,36 +42,39 @@ export interface Expected extends Omit<RecordedRegistry, "binned" | "routed"> {
   >;
 }
 
-interface Given {
-  readonly expected: Expected;
+interface Given<Recorded> {
+  readonly expected: Recorded;
   readonly clock: Clock;
   readonly requests: readonly PeerRequest[];
   readonly isRestored: boolean;
 }
 
-export async function checkRegistry(
-  context: TestContext,
-  { sandbox, path, createEnv, read }: Fixture,
-  data: string,
-  flags: Readonly<Record<string, string>> = {},
-): Promise<void> {
-  const expected = await read<Expected>("expected.json");
-  const env = createEnv();
-  const settings = {
-    supernodeListen: "off",
-    webhookAllow: "127.0.0.1/32",
-    masterKeyFile: join(path, "master.key"),
-    ...flags,
+/** Returns a function that starts the registry of an archive, and runs the checks on it. */
+export function createCheck<Recorded extends Expected>(all: Checks<Given<Recorded>>) {
+  return async (
+    context: TestContext,
+    { sandbox, path, createEnv, read }: Fixture,
+    data: string,
+    flags: Readonly<Record<string, string>> = {},
+  ): Promise<void> => {
+    const expected = await read<Recorded>("expected.json");
+    const env = createEnv();
+    const settings = {
+      supernodeListen: "off",
+      webhookAllow: "127.0.0.1/32",
+      masterKeyFile: join(path, "master.key"),
+      ...flags,
+    };
+    const { listen } = await sandbox.start(registryRole(env, join(path, data), settings));
+    const url = `http://${formatAddress(listen)}`;
+    const requests = await startPeers(sandbox, expected.peers, url);
+    const given = { expected, clock: env.clock, requests, isRestored: data === "restored" };
+    for (const [name, check] of Object.entries(all))
+      await context.test(name, () => check({ ...connectTo(url), ...given }));
   };
-  const { listen } = await sandbox.start(registryRole(env, join(path, data), settings));
-  const url = `http://${formatAddress(listen)}`;
-  const requests = await startPeers(sandbox, expected.peers, url);
-  const given = { expected, clock: env.clock, requests, isRestored: data === "restored" };
-  for (const [name, check] of Object.entries(checks))
-    await context.test(name, () => check({ ...connectTo(url), ...given }));
 }
 
-const checks: Checks<Given> = {
+export const checks: Checks<Given<Expected>> = {
   async "the records, the audit log and the logins are as before"({ expected, send }) {
     await assertViews(send, expected.views);
     await assertAudit(send, expected.audit);
@@ -121,3 +124,5 @@ const checks: Checks<Given> = {
     await assertUndamaged(send, expected.audit.length);
   },
 };
+
+export const checkRegistry = createCheck(checks);

@@ -1,4 +1,4 @@
-// Connects an agent of release 0.5.0 to a supernode. The swarm's CA was rotated after the agent had
+// Connects a released agent to a supernode. The swarm's CA was rotated after the agent had
 // joined, and the agent was killed in the middle of a download.
 
 import assert from "node:assert/strict";
@@ -10,7 +10,8 @@ import { formatAddress } from "@sampan/server/config";
 import type { AgentReady } from "@sampan/server/roles/agent";
 import { waitFor } from "../harness/wait.ts";
 import { assertContains } from "./contains.ts";
-import { openFixture } from "./fixture.ts";
+import { type Fixture, openFixture } from "./fixture.ts";
+import { assertHistory, type RecordedHistory, readChart } from "./history.ts";
 import { adminPassword, assertContent, createClient, uploadBlob } from "./registry-client.ts";
 import { agentRole, createQuietEnv, registryRole } from "./sandbox.ts";
 
@@ -24,6 +25,8 @@ interface Expected {
     readonly digest: string;
     readonly storedBytes: number;
   };
+  /** The supernode's charts, since 0.6.0. */
+  readonly history?: RecordedHistory;
 }
 
 /** Returns the agent's status once it has reached its supernode. */
@@ -39,9 +42,16 @@ function connectedStatus({ adminListen }: AgentReady) {
   );
 }
 
-test("an agent and a supernode of release 0.5.0 trust each other under their rotated CA", async (context) => {
-  const { sandbox, path, createEnv, read } = await openFixture(context, "agent-0.5.0");
-  const { status, authority } = await read<Expected>("expected.json");
+for (const version of ["0.5.0", "0.6.0"]) {
+  test(`an agent and a supernode of release ${version} trust each other under their rotated CA`, async (context) =>
+    checkSwarm(await openFixture(context, `agent-${version}`)));
+
+  test(`a half-downloaded layer of release ${version} resumes with only its missing pieces`, async (context) =>
+    checkHalfLayer(await openFixture(context, `agent-${version}`)));
+}
+
+async function checkSwarm({ sandbox, path, createEnv, read }: Fixture): Promise<void> {
+  const { status, authority, history } = await read<Expected>("expected.json");
   const { listen, supernode } = await sandbox.start(
     registryRole(createEnv(), join(path, "server"), {}),
   );
@@ -52,11 +62,11 @@ test("an agent and a supernode of release 0.5.0 trust each other under their rot
   const send = createClient(`http://${formatAddress(listen)}`);
   const keys: { id: string; state: string }[] = (await send("GET", "system/keys")).json();
   assert.equal(keys.find(({ id }) => id === authority)?.state, "active");
-});
+  if (history !== undefined) assertHistory(await readChart(send, "swarm"), history);
+}
 
-// Links in worker threads compare certificates with today's date, so the cache moves to a new swarm.
-test("a half-downloaded layer of release 0.5.0 resumes with only its missing pieces", async (context) => {
-  const { sandbox, path, read } = await openFixture(context, "agent-0.5.0");
+/** Links in worker threads compare certificates with today's date, so the cache moves to a new swarm. */
+async function checkHalfLayer({ sandbox, path, read }: Fixture): Promise<void> {
   const { halfLayer } = await read<Expected>("expected.json");
   const { listen, supernode } = await sandbox.start(
     registryRole(createQuietEnv(), join(path, "new-server"), { adminPassword }),
@@ -88,4 +98,4 @@ test("a half-downloaded layer of release 0.5.0 resumes with only its missing pie
   const { fromSource, fromSupernode } = (await connectedStatus(agent)).receivedBytes;
   assert.ok(fromSupernode > 0);
   assert.equal(fromSupernode + fromSource, layer.length - halfLayer.storedBytes);
-});
+}
