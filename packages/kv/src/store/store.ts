@@ -285,7 +285,6 @@ export async function createStore(
   });
   const serveRegion = createServeRegion(dispatcher, { storeId: record.id, apiVersion });
   const backups = { ...files, apiVersion, raw, regions, scheduler, serveRegion };
-  const backup = new BackupService(env, { ...backups, keyMode, placement });
   const logBackup = createLogBackup(env, { backups, feed, held: backend.held, placement }, record);
   const tableIngest = new TableIngest({ ...shared, admission }, importBytes);
   const restores = { ...backups, dispatcher, placement, isDiskFull, tableIngest };
@@ -341,7 +340,7 @@ export async function createStore(
     feed,
     feedService: createFeedHandlers(env, { clusterId: placement.clusterId, feed, gate }),
     tikv: createTikvService({ ...service, raw: raw.calls, chunks: { ...restores, gate } }),
-    backup: backup.handlers,
+    backup: new BackupService(env, { ...backups, keyMode, placement }).handlers,
     logBackup: logBackup.flushes.handlers,
     importSst: { ...importer.handlers, ...logRestoreHandlers(env, restores) },
     health: { Check: () => ({ status: ServingStatus.serving }) },
