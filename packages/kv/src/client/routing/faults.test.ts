@@ -93,6 +93,27 @@ test("a commit that times out is undetermined, soon after the retry timeout", ()
     await client.close();
   }));
 
+test("a commit whose retry is rejected is undetermined if a late prewrite has locked the key", () =>
+  withSimulatedCluster({ borders: ["m"] }, async (cluster) => {
+    let requests = 0;
+    let responses = 0;
+    const client = await connectWith(cluster, {
+      onRequest: ({ type }) => type !== "prewrite" || ++requests > 1,
+      // The store's lock stands for that of the first request, which arrives after the rejection.
+      replace: ({ type }) =>
+        type === "prewrite" && ++responses === 2
+          ? { type, value: { errors: [{ abort: "rejected" }] } }
+          : null,
+    });
+    const transaction = await client.begin();
+    transaction.put("a", "1");
+    transaction.put("z", "1");
+    await assert.rejects(transaction.commit(), { code: "undetermined" });
+    const reader = await cluster.client.begin();
+    assert.deepEqual((await reader.getMany(["a", "z"])).map(String), ["1", "1"]);
+    await client.close();
+  }));
+
 test("a compare-and-swap that times out is undetermined and is not sent again", () =>
   withSimulatedCluster({}, async (cluster) => {
     let sent = 0;

@@ -43,24 +43,43 @@ export class Committer {
       return commitTs;
     } catch (error) {
       if (errorCode(error) === "undetermined") throw error;
+      if (prewrite.mayHaveCommitted && !(await this.#preventCommit(plan)))
+        throw undetermined(error);
       const keys = plan.forUpdateTs === 0n ? prewrite.lockedKeys : keysOf(plan);
-      const isClean = keys.length === 0 || (await this.rollback(plan.startTs, keys));
-      // A request whose response was lost may have committed the transaction.
-      if (!isClean && prewrite.mayHaveCommitted) throw undetermined(error);
+      if (keys.length > 0) await this.#rollback(plan.startTs, keys);
       throw error;
     }
   }
 
-  /** Rolls back the transaction's locks on these keys. Returns true if all are gone. */
-  async rollback(startVersion: Timestamp, keys: readonly Uint8Array[]): Promise<boolean> {
+  /** Rolls back the transaction's locks on these keys. */
+  async #rollback(startVersion: Timestamp, keys: readonly Uint8Array[]): Promise<void> {
     const backoffer = new Backoffer(this.#env, { forMs: rollbackMsMax });
     const requestOf = (each: readonly Uint8Array[]) => ({ startVersion, keys: each });
     try {
       const command = { items: keys, requestOf };
-      const answers = await this.#deps.commands.sendAll("batchRollback", command, backoffer);
-      return answers.every(({ response }) => response.error === null);
+      await this.#deps.commands.sendAll("batchRollback", command, backoffer);
     } catch (error) {
       this.#env.log.debug("background lock cleanup failed", { why: errorMessage(error) });
+    }
+  }
+
+  /**
+   * A prewrite that got no response may have committed the transaction, or may still arrive and do so. A
+   * rollback would then race with the clients that find all its locks, and TiKV may discard its record.
+   * This check writes a lasting one. Returns true if a key was not prewritten, and now never can be.
+   */
+  async #preventCommit(plan: CommitPlan): Promise<boolean> {
+    const backoffer = new Backoffer(this.#env, { forMs: rollbackMsMax });
+    const requestOf = (keys: readonly Uint8Array[]) => ({ startVersion: plan.startTs, keys });
+    try {
+      const command = { items: keysOf(plan), requestOf };
+      const answers = await this.#deps.commands.sendAll("checkSecondaryLocks", command, backoffer);
+      return answers.some(
+        ({ response: { commitTs, error, locks } }) =>
+          error === null && commitTs === 0n && locks.length === 0,
+      );
+    } catch (error) {
+      this.#env.log.debug("cannot check a failed commit", { why: errorMessage(error) });
       return false;
     }
   }
