@@ -8,6 +8,7 @@ import { prefixOf } from "../kv-node/target.ts";
 import { drawLives } from "../lives.ts";
 import { drawSites, type Sites } from "./sites.ts";
 import type { LinkConditions } from "./store-links.ts";
+import type { Check } from "./without.ts";
 
 export interface ClusterSettings extends NodeSettings {
   readonly stores: number;
@@ -45,10 +46,14 @@ export const churnKeys = {
 const registryKeys = ["Sl", "So"];
 
 /** `layout` is a separate random stream for the sites. */
-export function drawClusterSettings(env: Env, layout: Random): ClusterSettings {
+export function drawClusterSettings(
+  env: Env,
+  layout: Random,
+  without: Check | null = null,
+): ClusterSettings {
   const { random } = env;
   const lives = drawLives(env, random.int(seedsPerBusy) === 0 ? busyLives : usualLives);
-  const node = drawNodeSettings(env, null, lives);
+  const node = drawNodeSettings(env, without === "late-prewrites" ? without : null, lives);
   const hasRegistry = node.keys !== "raw" && node.hasRealClients && random.int(4) === 0;
   const sites = layout.int(2) === 0 ? drawSites(layout) : null;
   const sometimes = (min: number, more: number) => random.int(2) * (min + random.int(more));

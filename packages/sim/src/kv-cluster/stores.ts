@@ -226,7 +226,8 @@ export class Stores {
     const crash = () => this.#machines.get(id)?.crash(env.random.int(downMsMax));
     const { without } = this.#parts;
     const tikv = routes(tikvpb.Tikv, store.tikv);
-    const served = without === "lost-locks" ? withRewrites(tikv, without) : tikv;
+    const isRewritten = without === "lost-locks" || without === "late-prewrites";
+    const served = isRewritten ? withRewrites(tikv, without) : tikv;
     wire
       .to(storeAddress(id))
       .serve([...served, ...routes(feedpb.Feed, store.feedService ?? {})], env);

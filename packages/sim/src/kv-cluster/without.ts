@@ -14,6 +14,7 @@ export const checks = {
   lease: "a leader's lease lasts too long",
   "split-locks": "a region loses its locks in a split",
   "lost-locks": "prewrites ignore the loss of a pessimistic lock",
+  "late-prewrites": "a late prewrite locks a committed key again",
   "merge-write": "a merge drops a write",
   "safe-ts": "a safe timestamp passes a lock",
   "step-down": "a store with a slow disk keeps its leaders",
@@ -38,6 +39,7 @@ export function partsWithout(
   switch (without) {
     case null:
     case "lease":
+    case "late-prewrites":
     case "lost-locks":
       return parts;
     case "votes":

@@ -52,9 +52,10 @@ export function drawNodeSettings(
   lives = drawLives(env),
 ): NodeSettings {
   const { random } = env;
-  // Few seeds lose a lock that matters, so none is spent on settings that cannot.
+  // No seed is spent on settings under which these two bugs cannot show.
   const losesLocks = without === "lost-locks";
-  const usable = losesLocks ? kinds.filter(([, each]) => each !== "raw") : kinds;
+  const needsEchoes = without === "late-prewrites";
+  const usable = losesLocks || needsEchoes ? kinds.filter(([, each]) => each !== "raw") : kinds;
   const [apiVersion, keys] = usable[random.int(usable.length)] ?? (["v2", "both"] as const);
   const regionRowsMax = 100 + random.int(1_000);
   const splitLimits =
@@ -87,8 +88,9 @@ export function drawNodeSettings(
     conditions: {
       delayMsMax: random.int(10),
       callsPerLoss: random.int(2) * (10 + random.int(200)),
-      callsPerEcho: random.int(2) * (2 + random.int(30)),
-      echoMsMax: random.int(1_000),
+      callsPerEcho: random.int(4) > 0 || needsEchoes ? 2 + random.int(12) : 0,
+      // The longest delays outlast restarts, and the records that GC removes.
+      echoMsMax: 100 << random.int(9),
     },
     maintenance: {
       pauseMsMax: 500 + random.int(5_000),

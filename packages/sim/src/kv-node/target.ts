@@ -5,6 +5,7 @@ import type { Env } from "@sampan/env";
 import { type ApiVersion, keyCoding } from "@sampan/kv/core";
 import type { RpcConnection } from "@sampan/kv/rpc/client";
 import type { Store } from "@sampan/kv/txn";
+import { isIndexKey } from "../workloads/indexed-rows.ts";
 import type { RegisterClient } from "../workloads/registers.ts";
 import { Cluster } from "./reference-client/cluster.ts";
 import { createRawClient } from "./reference-client/raw.ts";
@@ -13,6 +14,8 @@ import { createNodeStore } from "./reference-client/store.ts";
 export interface NodeTarget {
   readonly cluster: Cluster;
   readonly store: Store;
+  /** The reference client, also if `store` is the production client. */
+  readonly referenceStore: Store;
   readonly raw: RegisterClient;
 }
 
@@ -48,9 +51,17 @@ export function openTarget(
   const prefixed = (keyMode: "raw" | "transactional") =>
     Buffer.concat([prefixOf(node.apiVersion, keyMode), Buffer.from(name)]);
   const prefix = prefixed("transactional");
+  const store = createNodeStore(cluster, {
+    prefix,
+    ageMsMax,
+    ttlMs,
+    isGuarded: isIndexKey,
+    problem,
+  });
   return {
     cluster,
-    store: createNodeStore(cluster, { prefix, ageMsMax, ttlMs, problem }),
+    store,
+    referenceStore: store,
     raw: createRawClient(cluster, { prefix: prefixed("raw"), forCas: hasSwaps }),
   };
 }

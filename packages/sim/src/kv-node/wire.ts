@@ -1,23 +1,26 @@
 // The simulated network between clients and a node. It encodes the calls of kv/rpc and delays,
-// loses or duplicates them. A response may be lost after the request has taken effect.
+// loses or duplicates them (duplicates.ts). A response may be lost after the request has taken effect.
 
 import { type Env, IoError } from "@sampan/env";
 import { Channel } from "@sampan/env/async";
 import type { SimulatedWorld } from "@sampan/env/simulated";
 import type { CallOptions, Transport } from "@sampan/kv/client";
 import { CallFailed } from "@sampan/kv/client/testing";
-import type { Message, Service } from "@sampan/kv/proto";
+import type { Message, Service, tikvpb } from "@sampan/kv/proto";
 import { CallRefused, type Route } from "@sampan/kv/rpc";
 import type { Client, RpcConnection } from "@sampan/kv/rpc/client";
+import {
+  drawEchoMs,
+  drawIsEchoed,
+  type EchoConditions,
+  mayDuplicate,
+  type ObservedCallOptions,
+  StreamDuplicates,
+} from "./duplicates.ts";
 
-export interface WireConditions {
+export interface WireConditions extends EchoConditions {
   /** The longest delay in each direction. */
   readonly delayMsMax: number;
-  /** One call in this many gets no response; 0 means none. */
-  readonly callsPerLoss: number;
-  /** One call in this many is delivered again later; 0 means none. */
-  readonly callsPerEcho: number;
-  readonly echoMsMax: number;
 }
 
 export const calm: WireConditions = {
@@ -69,10 +72,6 @@ class Life {
   }
 }
 
-/** Matches the idempotent requests: all store requests except raw operations and splits. */
-const isRepeatable = (path: string): boolean =>
-  path.startsWith("/tikvpb.Tikv/") && !path.includes("/Raw") && !path.includes("/Split");
-
 export class Wire {
   readonly #world: SimulatedWorld;
   #conditions: WireConditions;
@@ -117,8 +116,8 @@ export class Wire {
           const call = streams
             ? (requests: AsyncIterable<object>, { signal }: CallOptions = {}) =>
                 this.#stream({ env, holdup, path, signal }, requests)
-            : (request: object, { signal }: CallOptions = {}) =>
-                untilAborted(signal, this.#call({ env, holdup, path }, request));
+            : (request: object, options: ObservedCallOptions = {}) =>
+                untilAborted(options.signal, this.#call({ env, holdup, path }, request, options));
           return [method, call];
         });
         const client = Object.fromEntries(callers) as Client<Methods>;
@@ -129,19 +128,25 @@ export class Wire {
     };
   }
 
-  #call({ env, holdup, path }: WireCall, draft: object): Promise<unknown> {
-    const { delayMsMax, callsPerLoss, callsPerEcho, echoMsMax } = this.#conditions;
+  #call(
+    { env, holdup, path }: WireCall,
+    draft: object,
+    options: ObservedCallOptions,
+  ): Promise<unknown> {
+    const { delayMsMax, callsPerLoss } = this.#conditions;
     const { clock } = this.#world.env;
     const draws = env.random;
     const isLost = callsPerLoss > 0 && draws.int(callsPerLoss) === 0;
     const isArriving = !isLost || draws.int(2) === 0;
-    const isEchoed = callsPerEcho > 0 && isRepeatable(path) && draws.int(callsPerEcho) === 0;
+    const isEchoed = mayDuplicate(path, options) && drawIsEchoed(draws, this.#conditions, isLost);
     const thereMs = draws.fraction() * delayMsMax + holdup.thereMs();
     const backMs = draws.fraction() * delayMsMax;
     if (isEchoed) {
-      clock.timer(thereMs + draws.fraction() * echoMsMax, () => {
-        // The response to a duplicate is discarded.
-        this.#deliver(path, draft).catch(() => undefined);
+      clock.timer(thereMs + drawEchoMs(draws, this.#conditions), () => {
+        if (this.#life === null) return;
+        const response = this.#deliver(path, draft);
+        response.catch(() => undefined);
+        options.onDuplicate?.(response);
       });
     }
     return new Promise((resolve, reject) => {
@@ -195,10 +200,12 @@ export class Wire {
     };
     if (signal?.aborted) abort();
     else signal?.addEventListener("abort", abort, { once: true });
+    const duplicates = path.endsWith("/BatchCommands") ? this.#duplicatesOf(path) : null;
     const send = async () => {
       for await (const request of requests) {
         await this.#pass(holdup.thereMs());
         const message = copied(route.request, request);
+        if (duplicates?.passes(message as tikvpb.BatchCommandsRequest) === false) return abort();
         life.clock.timer(0, () => there.push(message));
       }
       life.clock.timer(0, () => there.end());
@@ -206,6 +213,7 @@ export class Wire {
     const answer = async () => {
       for await (const response of route.answer(there, life)) {
         const message = copied(route.response, response);
+        duplicates?.noteResponses(message as tikvpb.BatchCommandsResponse);
         await this.#pass(holdup.backMs());
         if (life.signal.aborted) return;
         env.clock.timer(0, () => back.push(message));
@@ -216,6 +224,27 @@ export class Wire {
       env.clock.timer(holdup.backMs(), () => back.end(asTold(error)));
     for (const way of [send, answer]) way().catch(fail);
     return back;
+  }
+
+  #duplicatesOf(path: string): StreamDuplicates {
+    const { clock, random } = this.#world.env;
+    return new StreamDuplicates({
+      clock,
+      random,
+      conditions: () => this.#conditions,
+      deliver: (frame) => void this.#deliverFrame(path, frame).catch(() => undefined),
+    });
+  }
+
+  /** Sends a frame with one request in a new stream, and discards the response. */
+  async #deliverFrame(path: string, frame: object): Promise<void> {
+    const life = this.#life;
+    const route = life?.routes.get(path);
+    if (life === null || !route?.streams) return;
+    await life.clock.sleep(0);
+    const frames = new Channel<unknown>();
+    frames.push(copied(route.request, frame));
+    for await (const _response of route.answer(frames, life)) frames.end();
   }
 
   /** Delays one message of a stream. Callers await it, which preserves the order. */

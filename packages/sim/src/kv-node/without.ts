@@ -13,6 +13,7 @@ export const checks = {
   "read-times": "a one-phase commit can precede a read that missed it",
   conflicts: "prewrites ignore write conflicts",
   "lost-locks": "prewrites ignore the loss of a pessimistic lock",
+  "late-prewrites": "a late prewrite locks a committed key again",
   sync: "writes are acknowledged before they are synced",
   "safe-point": "garbage collection ignores the safe point",
   "time-bound": "PD forgets its timestamp bound on restart",
@@ -94,9 +95,32 @@ function ignoringLostLocks(routes: readonly Route[]): Rewrite {
   };
 }
 
+/**
+ * Hides a transaction's commit from its later prewrites. For a key without a pessimistic lock, the store
+ * looks for the commit only above `forUpdateTs`.
+ */
+function hidingCommits(): Readonly<Record<string, Rewrite>> {
+  const commits = new Map<unknown, unknown>();
+  return {
+    commit: (request) => {
+      commits.set(request["startVersion"], request["commitVersion"]);
+      return request;
+    },
+    prewrite: (request) => {
+      const { context, forUpdateTs, startVersion } = request as unknown as kvrpcpb.PrewriteRequest;
+      if (forUpdateTs === 0n || context?.isRetryRequest) return request;
+      return { ...request, forUpdateTs: commits.get(startVersion) ?? forUpdateTs };
+    },
+  };
+}
+
+function rewritesOf(routes: readonly Route[], without: Check) {
+  if (without === "lost-locks") return { prewrite: ignoringLostLocks(routes) };
+  return without === "late-prewrites" ? hidingCommits() : rewrites[without];
+}
+
 export function withRewrites(routes: readonly Route[], without: Check): readonly Route[] {
-  const byName: Readonly<Record<string, Rewrite>> | undefined =
-    without === "lost-locks" ? { prewrite: ignoringLostLocks(routes) } : rewrites[without];
+  const byName = rewritesOf(routes, without);
   if (byName === undefined) return routes;
   const byMethod = new Map(
     Object.entries(byName).map(([name, each]) => [name.toLowerCase(), each]),

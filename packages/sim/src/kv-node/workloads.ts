@@ -3,6 +3,7 @@
 import type { Env } from "@sampan/env";
 import { createBank } from "../workloads/bank.ts";
 import { createGuardedPair } from "../workloads/guarded-pair.ts";
+import { createIndexedRows } from "../workloads/indexed-rows.ts";
 import { createListAppend } from "../workloads/list-append.ts";
 import { createLockHolders } from "../workloads/lock-holders.ts";
 import { createNotes } from "../workloads/notes.ts";
@@ -31,6 +32,9 @@ export function createNodeWorkloads(
     // The reference client gives up on a transaction after two seconds.
     createLockHolders({ name: "short", keyCount: 1 + random.int(3), holdMsMax: 1_500 }),
   ].map((workload) => on(workload, ({ store }) => store));
+  const rows = createIndexedRows({ rows: 1 + random.int(4), updatesOfTen: writesOfTen }, problem);
+  // The production client locks every key that a pessimistic transaction writes.
+  transactional.push(on(rows, ({ referenceStore }) => referenceStore));
   const registers = new Registers({ keys: 1 + random.int(5), writesOfTen, hasSwaps });
   const raw = on(registers, (target) => target.raw);
   const timestamps = on(new Timestamps(), ({ cluster }) => {

@@ -70,7 +70,7 @@ class ClusterRun {
   readonly #problems: string[] = [];
 
   constructor(world: SimulatedWorld, faults: Faults, without: Check | null) {
-    const settings = drawClusterSettings(world.env, world.process("sites").env.random);
+    const settings = drawClusterSettings(world.env, world.process("sites").env.random, without);
     const { pdMembers: count, lives, logLimits, storeDownMs, tableLimits } = settings;
     this.#world = world;
     this.#faults = faults;

@@ -1,5 +1,7 @@
 // Registers: clients read, write, delete and swap single keys. The history must be linearizable.
+// A write that the network delivers again is a second operation, from its arrival to its own response.
 
+import { errorMessage } from "@sampan/env";
 import {
   checkLinearizability,
   type RegisterAction,
@@ -7,9 +9,16 @@ import {
 } from "../checkers/index.ts";
 import type { Client, StepResult, Workload } from "./workload.ts";
 
+/** Called when a duplicate of a write arrives. A rejected one has no effect, and null means unknown. */
+export type OnDuplicate = (outcome: Promise<RegisterAction | "rejected" | null>) => void;
+
 export interface RegisterClient {
   /** Returns the action with the value that it found, or null if the outcome is unknown. */
-  act(key: string, action: RegisterAction): Promise<RegisterAction | null>;
+  act(
+    key: string,
+    action: RegisterAction,
+    onDuplicate: OnDuplicate,
+  ): Promise<RegisterAction | null>;
 }
 
 export interface RegistersOptions {
@@ -33,6 +42,7 @@ export class Registers implements Workload<RegisterClient> {
   readonly #options: RegistersOptions;
   readonly #history: Mutable<RegisterOperation>[] = [];
   readonly #newest = new Map<string, string | null>();
+  readonly #problems: string[] = [];
   #moment = 0;
   /** The current set of keys. The next two counters apply to it. */
   #generation = 0;
@@ -61,7 +71,8 @@ export class Registers implements Workload<RegisterClient> {
   async check(client: Client<RegisterClient>): Promise<readonly string[]> {
     const keys = new Set(this.#history.map(({ key }) => key));
     for (const key of keys) await this.#act(client, key, { type: "read", found: null });
-    return checkLinearizability(this.#history).map((wrong) => `registers: ${wrong}`);
+    const problems = [...this.#problems, ...checkLinearizability(this.#history)];
+    return problems.map((wrong) => `registers: ${wrong}`);
   }
 
   #leaveLongHistories(): void {
@@ -74,7 +85,7 @@ export class Registers implements Workload<RegisterClient> {
   }
 
   #draw(key: string, random: Client<unknown>["env"]["random"]): RegisterAction {
-    const value = random.int(5) === 0 ? null : `${this.#history.length}`;
+    const value = random.int(5) === 0 ? null : `${this.#moment}`;
     if (!this.#options.hasSwaps || random.int(2) === 0) return { type: "write", value };
     // Usually expect the last known value, so that the swap can succeed.
     const expected = random.int(4) === 0 ? null : (this.#newest.get(key) ?? null);
@@ -86,6 +97,19 @@ export class Registers implements Workload<RegisterClient> {
     key: string,
     action: RegisterAction,
   ): Promise<StepResult> {
+    const onDuplicate: OnDuplicate = (outcome) => {
+      this.#record(key, action, () => outcome).catch((error: unknown) => {
+        this.#problems.push(`a duplicate failed: ${errorMessage(error)}`);
+      });
+    };
+    return this.#record(key, action, () => target.act(key, action, onDuplicate));
+  }
+
+  async #record(
+    key: string,
+    action: RegisterAction,
+    run: () => Promise<RegisterAction | "rejected" | null>,
+  ): Promise<StepResult> {
     const operation: Mutable<RegisterOperation> = {
       key,
       action,
@@ -94,7 +118,11 @@ export class Registers implements Workload<RegisterClient> {
     };
     this.#history.push(operation);
     this.#begun += 1;
-    const done = await target.act(key, action);
+    const done = await run();
+    if (done === "rejected") {
+      this.#history.splice(this.#history.lastIndexOf(operation), 1);
+      return { operation: action.type, outcome: done };
+    }
     if (done === null) {
       this.#unanswered += 1;
       return { operation: action.type, outcome: "unknown" };

@@ -1,9 +1,9 @@
-// Commits a transaction with two-phase commit, async commit or, within one region, one-phase
-// commit. The client may be killed between any two requests.
+// Commits a transaction with two-phase commit, async commit, pipelined flushes or, within one region,
+// one-phase commit. The client may be killed between any two requests.
 
 import { errorMessage } from "@sampan/env";
 import { physicalMs, type Timestamp } from "@sampan/kv/core";
-import type { Draft, kvrpcpb } from "@sampan/kv/proto";
+import { type Draft, kvrpcpb } from "@sampan/kv/proto";
 import { Unanswered } from "../wire.ts";
 import type { Cluster } from "./cluster.ts";
 import { type LockResolver, larger } from "./lock-resolver.ts";
@@ -37,18 +37,25 @@ export type Committed =
 export interface CommitterOptions {
   /** The TTL of the locks, counted from the prewrite. */
   readonly ttlMs: number;
+  /** Returns true if a pessimistic transaction writes the key without a lock or a conflict check. */
+  isGuarded(key: Uint8Array): boolean;
   /** Reports an invariant violation. */
   problem(text: string): void;
 }
 
 const ways = ["two phases", "asynchronous", "one phase"] as const;
+/** One optimistic transaction in this many is pipelined. */
+const commitsPerPipelined = 8;
+const commitsPerHeartbeat = 4;
+const rollbacksPerCleanup = 4;
+const { Op, PrewriteRequestPessimisticAction: Action } = kvrpcpb;
 const triesMax = 6;
 
 type Answer = kvrpcpb.PrewriteResponse;
 
 interface Prewrite {
   readonly request: Draft<kvrpcpb.PrewriteRequest>;
-  readonly way: (typeof ways)[number];
+  readonly way: (typeof ways)[number] | "pipelined";
   readonly write: Write;
   /** True if a request that can commit the transaction by itself has an unknown outcome. */
   isOpen: boolean;
@@ -67,13 +74,17 @@ export class Committer {
 
   async commit(write: Write): Promise<Committed> {
     const prewrite = await this.#plan(write);
-    const answers = await this.#prewriteAll(prewrite).catch(this.#cluster.ifUnanswered(null));
+    if (prewrite.way === "pipelined") return this.#commitPipelined(prewrite);
+    const answers = await this.#lockAll(write.mutations, (context, part) =>
+      this.#prewrite(prewrite, context, part),
+    );
     if (answers === null) {
       if (prewrite.isOpen) return { type: "undetermined" };
-      // The attempts together may have prewritten every key, which commits an async or one-phase
-      // commit.
-      const isUndone = (await this.rollBack(write)) || prewrite.way === "two phases";
-      return { type: isUndone ? "conflict" : "undetermined" };
+      if (prewrite.way !== "two phases" && !(await this.#preventCommit(write))) {
+        return { type: "undetermined" };
+      }
+      await this.rollBack(write);
+      return { type: "conflict" };
     }
     const onePhase = answers[0]?.onePcCommitTs ?? 0n;
     if (onePhase !== 0n) return { type: "committed", commitTs: onePhase };
@@ -85,9 +96,31 @@ export class Committer {
     return { type: "committed", commitTs };
   }
 
-  /** Returns true if all keys were rolled back. Otherwise other clients resolve the locks. */
-  async rollBack({ startTs: startVersion, forUpdateTs, held, mutations }: Write): Promise<boolean> {
-    const { tikv } = this.#cluster;
+  /**
+   * A late duplicate of a rejected prewrite can still complete an async or one-phase commit. Returns true
+   * if a key was not prewritten, and now never can be.
+   */
+  async #preventCommit({ startTs: startVersion, mutations }: Write): Promise<boolean> {
+    const cluster = this.#cluster;
+    const check = async () => {
+      const answers = await cluster.spread(
+        mutations.map(({ key }) => key),
+        (key) => key,
+        (context, keys) =>
+          cluster.tikv.KvCheckSecondaryLocks({ context, startVersion, keys: [...keys] }),
+      );
+      const isMissing = answers.some(
+        ({ commitTs, locks }) => commitTs === 0n && locks.length === 0,
+      );
+      // GC may have removed the commit record.
+      return isMissing && (await cluster.safePoint()) <= startVersion;
+    };
+    return check().catch(cluster.ifUnanswered(false));
+  }
+
+  /** If the store does not respond, other clients resolve the locks. */
+  async rollBack({ startTs: startVersion, forUpdateTs, held, mutations }: Write): Promise<void> {
+    const { env, tikv } = this.#cluster;
     const written = mutations.map(({ key }) => key);
     const send = async () => {
       await this.#cluster.spread(
@@ -96,14 +129,19 @@ export class Committer {
         (context, keys) =>
           tikv.KVPessimisticRollback({ context, startVersion, forUpdateTs, keys: [...keys] }),
       );
-      const answers = await this.#cluster.spread(
+      const [key] = written;
+      if (key !== undefined && env.random.int(rollbacksPerCleanup) === 0) {
+        await this.#cluster.inRegion(key, false, (context) =>
+          tikv.KvCleanup({ context, key, startVersion }),
+        );
+      }
+      await this.#cluster.spread(
         written,
         (key) => key,
         (context, keys) => tikv.KvBatchRollback({ context, startVersion, keys: [...keys] }),
       );
-      return answers.every(({ error }) => error === null);
     };
-    return send().catch(this.#cluster.ifUnanswered(false));
+    await send().catch(this.#cluster.ifUnanswered(null));
   }
 
   async #plan(write: Write): Promise<Prewrite> {
@@ -119,25 +157,53 @@ export class Committer {
       txnSize: BigInt(mutations.length),
       minCommitTs: now + 1n,
     };
-    return { request, way: ways[random.int(ways.length)] ?? "two phases", write, isOpen: false };
+    const isPipelined = forUpdateTs === 0n && random.int(commitsPerPipelined) === 0;
+    const way = isPipelined ? "pipelined" : (ways[random.int(ways.length)] ?? "two phases");
+    return { request, way, write, isOpen: false };
   }
 
-  /** Returns null after a conflict, or if other transactions' locks outlast the retries. */
-  async #prewriteAll(prewrite: Prewrite): Promise<readonly Answer[] | null> {
-    for (let tries = 0; tries < triesMax; tries += 1) {
-      const answers = await this.#cluster.spread(
-        prewrite.write.mutations,
-        ({ key }) => key,
-        (context, part) => this.#prewrite(prewrite, context, part),
-      );
-      const errors = answers.flatMap((answer) => answer.errors);
-      if (errors.length === 0) return answers;
-      for (const { locked } of errors) {
-        if (locked === null) return null;
-        await this.#locks.resolve(locked, 0n);
+  /** Returns null after a conflict, or if silence or other transactions' locks outlast the retries. */
+  #lockAll<Response extends Pick<Answer, "errors" | "regionError">>(
+    mutations: readonly Mutation[],
+    send: (context: Draft<kvrpcpb.Context>, part: readonly Mutation[]) => Promise<Response>,
+  ): Promise<readonly Response[] | null> {
+    const lock = async () => {
+      for (let tries = 0; tries < triesMax; tries += 1) {
+        const answers = await this.#cluster.spread(mutations, ({ key }) => key, send);
+        const errors = answers.flatMap((answer) => answer.errors);
+        if (errors.length === 0) return answers;
+        for (const { locked } of errors) {
+          if (locked === null) return null;
+          await this.#locks.resolve(locked, 0n);
+        }
       }
-    }
-    return null;
+      return null;
+    };
+    return lock().catch(this.#cluster.ifUnanswered(null));
+  }
+
+  /** The first flush deletes the keys that the second one puts, so a late duplicate of it would show. */
+  async #commitPipelined(prewrite: Prewrite): Promise<Committed> {
+    const { request, write } = prewrite;
+    const flush = (generation: bigint, mutations: readonly Mutation[]) =>
+      this.#lockAll(mutations, (context, part) =>
+        this.#cluster.tikv.KvFlush({
+          context,
+          generation,
+          mutations: [...part],
+          primaryKey: request.primaryLock ?? noKey,
+          startTs: write.startTs,
+          minCommitTs: request.minCommitTs ?? 0n,
+          lockTtl: request.lockTtl ?? 0n,
+        }),
+      );
+    const deletes = write.mutations
+      .filter(({ op }) => op === Op.put)
+      .map(({ key }) => ({ op: Op.del, key, value: noKey }));
+    const answers = (await flush(1n, deletes)) && (await flush(2n, write.mutations));
+    if (answers !== null) return this.#commitPrimary(prewrite);
+    await this.rollBack(write);
+    return { type: "conflict" };
   }
 
   async #prewrite(
@@ -149,8 +215,11 @@ export class Committer {
     if (this.#cluster.env.clock.monotonic() > write.untilMs)
       throw new Unanswered("the prewrite deadline has passed");
     const primary = Buffer.from(request.primaryLock ?? noKey);
-    const isHeld = ({ key }: Mutation) =>
-      write.held.some((held) => primary.equals(held) || Buffer.compare(held, key) === 0);
+    const actionOf = ({ key }: Mutation) => {
+      if (write.held.some((held) => Buffer.compare(held, key) === 0))
+        return Action.doPessimisticCheck;
+      return this.#options.isGuarded(key) ? Action.skipPessimisticCheck : Action.doConstraintCheck;
+    };
     const secondaries = write.mutations.map(({ key }) => key).filter((key) => !primary.equals(key));
     const isPrimary = part.some(({ key }) => primary.equals(key));
     const canCommit = way !== "two phases";
@@ -159,8 +228,7 @@ export class Committer {
         ...request,
         context,
         mutations: [...part],
-        pessimisticActions:
-          write.forUpdateTs === 0n ? [] : part.map((each) => (isHeld(each) ? 1 : 2)),
+        pessimisticActions: write.forUpdateTs === 0n ? [] : part.map(actionOf),
         useAsyncCommit: canCommit,
         tryOnePc: way === "one phase" && part.length === write.mutations.length,
         secondaries: canCommit && isPrimary ? secondaries : [],
@@ -181,6 +249,18 @@ export class Committer {
     const rest = mutations
       .map(({ key }) => key)
       .filter((key) => Buffer.compare(key, primary) !== 0);
+    const { env, tikv } = this.#cluster;
+    if (env.random.int(commitsPerHeartbeat) === 0) {
+      const adviseLockTtl = (request.lockTtl ?? 0n) + BigInt(this.#options.ttlMs);
+      await this.#cluster.once(primary, (context) =>
+        tikv.KvTxnHeartBeat({
+          context,
+          primaryLock: primary,
+          startVersion: startTs,
+          adviseLockTtl,
+        }),
+      );
+    }
     for (;;) {
       const commitTs = await this.#cluster.timestamp();
       const error = await this.#commitKeys(startTs, commitTs, [primary]).catch(

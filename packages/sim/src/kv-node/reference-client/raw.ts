@@ -1,9 +1,21 @@
 // Uses raw keys as registers. A request without a response is not retried, because its outcome is
 // unknown and a retry could apply it twice.
 
+import type { Draft, errorpb, kvrpcpb } from "@sampan/kv/proto";
 import type { RegisterAction } from "../../checkers/index.ts";
-import type { RegisterClient } from "../../workloads/registers.ts";
+import type { OnDuplicate, RegisterClient } from "../../workloads/registers.ts";
+import type { ObservedCallOptions } from "../duplicates.ts";
 import type { Cluster } from "./cluster.ts";
+
+interface Target {
+  readonly key: Uint8Array;
+  readonly onDuplicate: OnDuplicate;
+}
+
+interface RawResponse {
+  readonly regionError: errorpb.RegionError | null;
+  readonly error: string;
+}
 
 export interface RawOptions {
   /** The API V2 key prefix. */
@@ -25,47 +37,68 @@ export function createRawClient(cluster: Cluster, options: RawOptions): Register
     return { type: "read", found: answer.notFound ? null : textOf(answer.value) };
   }
 
-  async function write(key: Uint8Array, value: string | null): Promise<RegisterAction | null> {
-    const answer = await cluster.once(key, (context) =>
-      value === null
-        ? tikv.RawDelete({ context, key, forCas })
-        : tikv.RawPut({ context, key, value: Buffer.from(value), forCas }),
-    );
-    if (answer === null) return null;
-    requireNone(answer.error);
-    return { type: "write", value };
+  /** `actionOf` converts a response, also that to a duplicate which the network delivers. */
+  async function change<Response extends RawResponse>(
+    { key, onDuplicate }: Target,
+    send: (context: Draft<kvrpcpb.Context>, options: ObservedCallOptions) => Promise<Response>,
+    actionOf: (response: Response) => RegisterAction,
+  ): Promise<RegisterAction | null> {
+    const outcomeOf = (response: Response | null) => {
+      if (response === null || response.regionError !== null) return null;
+      requireNone(response.error);
+      return actionOf(response);
+    };
+    const observe = async (late: Promise<unknown>) => {
+      const response = (await late.catch(cluster.ifUnanswered(null))) as Response | null;
+      return response?.regionError?.undeterminedResult === null ? "rejected" : outcomeOf(response);
+    };
+    const observed = { onDuplicate: (late: Promise<unknown>) => onDuplicate(observe(late)) };
+    return outcomeOf(await cluster.once(key, (context) => send(context, observed)));
   }
 
-  async function swap(
-    key: Uint8Array,
+  function write(target: Target, value: string | null): Promise<RegisterAction | null> {
+    const { key } = target;
+    return change<RawResponse>(
+      target,
+      (context, observed) =>
+        value === null
+          ? tikv.RawDelete({ context, key, forCas }, observed)
+          : tikv.RawPut({ context, key, value: Buffer.from(value), forCas }, observed),
+      () => ({ type: "write", value }),
+    );
+  }
+
+  function swap(
+    target: Target,
     expected: string | null,
     value: string | null,
   ): Promise<RegisterAction | null> {
-    const answer = await cluster.once(key, (context) =>
-      tikv.RawCompareAndSwap({
-        context,
-        key,
-        value: Buffer.from(value ?? ""),
-        delete: value === null,
-        previousNotExist: expected === null,
-        previousValue: Buffer.from(expected ?? ""),
-      }),
+    const request = {
+      key: target.key,
+      value: Buffer.from(value ?? ""),
+      delete: value === null,
+      previousNotExist: expected === null,
+      previousValue: Buffer.from(expected ?? ""),
+    };
+    return change(
+      target,
+      (context, observed) => tikv.RawCompareAndSwap({ ...request, context }, observed),
+      (answer) => {
+        const found = answer.previousNotExist ? null : textOf(answer.previousValue);
+        if (answer.succeed !== (found === expected)) {
+          throw new Error(`a swap of ${expected} found ${found} and returned ${answer.succeed}`);
+        }
+        return { type: "swap", expected, value, found };
+      },
     );
-    if (answer === null) return null;
-    requireNone(answer.error);
-    const found = answer.previousNotExist ? null : textOf(answer.previousValue);
-    if (answer.succeed !== (found === expected)) {
-      throw new Error(`a swap of ${expected} found ${found} and returned ${answer.succeed}`);
-    }
-    return { type: "swap", expected, value, found };
   }
 
   return {
-    act: (name, action) => {
+    act: (name, action, onDuplicate) => {
       const key = Buffer.concat([options.prefix, Buffer.from(name)]);
       if (action.type === "read") return read(key);
-      if (action.type === "write") return write(key, action.value);
-      return swap(key, action.expected, action.value);
+      if (action.type === "write") return write({ key, onDuplicate }, action.value);
+      return swap({ key, onDuplicate }, action.expected, action.value);
     },
   };
 }

@@ -1,5 +1,5 @@
 // A minimal client that implements `Store` over TiKV's protocol. It picks the commit protocol at
-// random, and has no lock heartbeats, no batching and few retries.
+// random, and has no periodic heartbeats, no batching and few retries.
 
 import { IoError } from "@sampan/env";
 import type { Timestamp } from "@sampan/kv/core";
