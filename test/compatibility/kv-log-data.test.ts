@@ -83,7 +83,7 @@ async function assertRestores(fixture: Fixture, { to, keys }: Point): Promise<vo
 for (const [version, { firstPort, times }] of Object.entries(releases)) {
   const archive = `kv-${version}`;
 
-  test(`a killed KV cluster of release ${version} replicates its Raft logs to a store that is behind`, async (t) => {
+  test(`a killed KV cluster of release ${version} sends its Raft logs to a lagging store`, async (t) => {
     const fixture = await openFixture(t, archive);
     const { keys, regions, versions } = await fixture.read<Expected>("expected.json");
     // Without the second store, nothing commits until the last one has caught up.

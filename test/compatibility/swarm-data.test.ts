@@ -43,10 +43,10 @@ function connectedStatus({ adminListen }: AgentReady) {
 }
 
 for (const version of ["0.5.0", "0.6.0"]) {
-  test(`an agent and a supernode of release ${version} trust each other under their rotated CA`, async (context) =>
+  test(`an agent of release ${version} trusts its supernode under their rotated CA`, async (context) =>
     checkSwarm(await openFixture(context, `agent-${version}`)));
 
-  test(`a half-downloaded layer of release ${version} resumes with only its missing pieces`, async (context) =>
+  test(`a half-downloaded layer of release ${version} needs only its missing pieces`, async (context) =>
     checkHalfLayer(await openFixture(context, `agent-${version}`)));
 }
 

@@ -77,7 +77,7 @@ export const usage = `usage: npm run crash -- registry [--rounds N] [--seed N] [
   --seed N           seed of the first round, 0 to ${seedMax}; later rounds count up (${seedDefault})
   --stores N         number of stores, ${storesMin} to ${storesMax}; above 3, regions also move (${storesMin})
   --regions N        number of regions to merge, ${regionsMin} to ${regionsMax} (${regionsDefault})
-  --from X           the release to upgrade from: ${releasedVersions.join(" or ")} (${previousVersion})
+  --from X           the release to upgrade from: ${releasedVersions[0]} or later (${previousVersion})
   --time-limits X    on: fail unless writes resume within 10 s and the median stale read takes
                      under 10 ms; off: only report the times, for a busy machine (on)
   --power-loss       discard unsynced writes at each kill
