@@ -98,7 +98,7 @@ export class LongLogs {
   }
 }
 
-/** Evicts the applied entries that all peers have from the awake groups' caches, and more if these are too large. */
+/** Evicts the applied entries that all peers have, and more if the caches are too large. */
 export function trimCaches(groups: readonly Group[], limits: LogLimits): void {
   const { logBytesMax, memoryBytes = memoryBytesDefault } = limits;
   for (const group of groups) {

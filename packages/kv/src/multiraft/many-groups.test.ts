@@ -1,4 +1,4 @@
-// A node pays for a frame and an fsync once for all of its busy groups, and one group cannot hold up the rest.
+// A node pays for a frame and an fsync once for all busy groups, and no group holds up the rest.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
