@@ -3,6 +3,7 @@
 import { errorCode, errorMessage } from "@sampan/env";
 import type { NodeEnv } from "@sampan/env/node";
 import type { Entry, KeyRange, KvClient, TlsIdentity } from "@sampan/kv/client";
+import type { KeyMode } from "@sampan/kv/core";
 import type { Command } from "commander";
 import { CommandFailure } from "../failure.ts";
 import { parseHostPort, readPem } from "../input.ts";
@@ -196,17 +197,22 @@ export async function withKeys<Value>(
   }
 }
 
-/**
- * Returns the requested mode, or else detects it. A Sampan store rejects a raw read if it holds
- * transactional data, unless the cluster has both kinds.
- */
-export async function keyModeOf(
-  client: KvClient,
-  { raw, txn }: KeyOptions,
-): Promise<"raw" | "transactional"> {
+/** Returns the requested mode, or else detects it. Asks for a flag if a TiKV's keys leave a doubt. */
+export async function keyModeOf(client: KvClient, { raw, txn }: KeyOptions): Promise<KeyMode> {
   if (raw === true && txn === true)
     throw new CommandFailure("--raw and --txn cannot be used together", 2);
   if (raw === true || txn === true) return txn === true ? "transactional" : "raw";
+  const found = await client.searchKeyKinds();
+  if (found === null) return await sampanKeyMode(client);
+  const [mode, other] = found.modes;
+  if (other !== undefined) throw needsKindFlag("this TiKV holds both");
+  if (!found.isComplete) throw needsKindFlag("this TiKV has too many regions to search");
+  if (mode === undefined) throw needsKindFlag("this TiKV has no keys that show it");
+  return mode;
+}
+
+/** A Sampan store rejects a raw read if it holds transactional data, unless the cluster has both kinds. */
+async function sampanKeyMode(client: KvClient): Promise<KeyMode> {
   const kinds = await client.keyKinds();
   if (kinds?.isMixed) return kinds.mode;
   try {
@@ -217,4 +223,21 @@ export async function keyModeOf(
     if (isRefusal(error, "transactional-only")) return "transactional";
     throw error;
   }
+}
+
+export function needsKindFlag(cause: string): CommandFailure {
+  return new CommandFailure(`pass --raw or --txn for the kind of keys, because ${cause}`, 2);
+}
+
+export function wrongKindFlag(stored: KeyMode): CommandFailure {
+  const flag = stored === "raw" ? "--txn" : "--raw";
+  return new CommandFailure(`${flag} does not match the cluster, which holds ${stored} keys`, 2);
+}
+
+/** With API V1, TiKV accepts a write of the other kind of keys, which its clients then cannot read. */
+export async function checkKindFlag(client: KvClient, options: KeyOptions): Promise<void> {
+  if (options.keyspace !== undefined || !(options.raw || options.txn)) return;
+  const given = await keyModeOf(client, options);
+  const [stored, other] = (await client.searchKeyKinds())?.modes ?? [];
+  if (stored !== undefined && other === undefined && stored !== given) throw wrongKindFlag(stored);
 }

@@ -7,7 +7,14 @@ import type { KeyMode, RuleJson } from "@sampan/kv/core";
 import { CommandFailure } from "../failure.ts";
 import { numberOf, readSmallFile, rejectUnused } from "../input.ts";
 import type { Terminal } from "../terminal.ts";
-import { type KeyOptions, keyModeOf, withClient } from "./cluster.ts";
+import {
+  checkKindFlag,
+  type KeyOptions,
+  keyModeOf,
+  needsKindFlag,
+  withClient,
+  wrongKindFlag,
+} from "./cluster.ts";
 import { parseKey } from "./text.ts";
 
 export interface RuleFlags extends KeyOptions {
@@ -141,15 +148,18 @@ async function modeOf(client: KvClient, flags: RuleFlags): Promise<KeyMode> {
   const given = flags.raw || flags.txn ? await keyModeOf(client, flags) : null;
   const kinds = await client.keyKinds();
   if (kinds?.isMixed) return given ?? kinds.mode;
-  const stored = flags.keyspace === undefined ? await storedMode(client) : null;
-  if (given !== null && stored !== null && given !== stored) {
-    const flag = given === "raw" ? "--raw" : "--txn";
-    throw new CommandFailure(`${flag} does not match the cluster, which holds ${stored} keys`, 2);
+  const found = flags.keyspace === undefined ? await client.searchKeyKinds() : null;
+  if (found !== null) {
+    await checkKindFlag(client, flags);
+    return given ?? (await keyModeOf(client, flags));
   }
+  const stored = flags.keyspace === undefined ? await storedMode(client) : null;
+  if (given !== null && stored !== null && given !== stored) throw wrongKindFlag(stored);
   const mode = given ?? stored;
   if (mode !== null) return mode;
-  const cause = flags.keyspace === undefined ? "the cluster is empty" : "a keyspace can hold both";
-  throw new CommandFailure(`pass --raw or --txn for the kind of keys, because ${cause}`, 2);
+  throw needsKindFlag(
+    flags.keyspace === undefined ? "the cluster is empty" : "a keyspace can hold both",
+  );
 }
 
 async function storedMode(client: KvClient): Promise<KeyMode | null> {

@@ -5,7 +5,14 @@ import { CommandFailure } from "../failure.ts";
 import { numberOf } from "../input.ts";
 import { openTable, printJson, printTable } from "../output.ts";
 import type { Terminal } from "../terminal.ts";
-import { addKeyOptions, type KeyOptions, keyModeOf, withClient, withKeys } from "./cluster.ts";
+import {
+  addKeyOptions,
+  checkKindFlag,
+  type KeyOptions,
+  keyModeOf,
+  withClient,
+  withKeys,
+} from "./cluster.ts";
 import { type ReadOptions, staleOption, withReader } from "./stale.ts";
 import { parseBytes, parseKey, parseValue, showBytes, valueText } from "./text.ts";
 
@@ -104,9 +111,10 @@ async function put(
 ): Promise<void> {
   const key = parseKey(given.key, options);
   const value = parseValue(given.value, options);
-  await withClient(terminal, options, (client) =>
-    withKeys(client, options, async (keys) => await keys.put(key, value)),
-  );
+  await withClient(terminal, options, async (client) => {
+    await checkKindFlag(client, options);
+    await withKeys(client, options, async (keys) => await keys.put(key, value));
+  });
   if (options.json === true) printJson(terminal, given);
 }
 

@@ -1,8 +1,7 @@
 // A connection to a whole cluster. Unlike an ordinary client, it spans all keyspaces of API V2, so
 // its keys include their keyspace prefixes.
 
-import { type Env, IoError } from "@sampan/env";
-import { readApiVersion } from "../client/cluster-status.ts";
+import type { Env } from "@sampan/env";
 import { KeySpace } from "../client/key-space.ts";
 import { RawRequests } from "../client/raw/raw-requests.ts";
 import { Backoffer } from "../client/routing/backoffer.ts";
@@ -10,6 +9,7 @@ import type { KeyScope } from "../client/routing/by-region.ts";
 import { Cluster } from "../client/routing/cluster.ts";
 import { KeyCommands } from "../client/routing/key-commands.ts";
 import { Placement } from "../client/routing/placement.ts";
+import { readStoreKind } from "../client/store-kind.ts";
 import { statusOf, type Transport, unimplemented } from "../client/transport.ts";
 import { BackgroundTasks } from "../client/txn/background-tasks.ts";
 import type { CommitDeps } from "../client/txn/commit-plan.ts";
@@ -26,6 +26,7 @@ const keyspacesPerPage = 1_000;
 
 export interface ClusterAccess {
   readonly apiVersion: "v1" | "v2";
+  readonly isTikv: boolean;
   readonly clusterId: bigint;
   readonly txn: CommitDeps;
   readonly raw: RawRequests;
@@ -51,8 +52,7 @@ export async function openClusterAccess(
     const { header } = await placement.leader(
       new Backoffer(env, { forMs: options.openMs ?? retryTimeoutMs }),
     );
-    const apiVersion = await readApiVersion(env, { cluster, retryTimeoutMs });
-    if (apiVersion === null) throw new IoError("unavailable", "no store responds");
+    const { apiVersion, isTikv } = await readStoreKind(env, cluster, { forMs: retryTimeoutMs });
     const keyspace = apiVersion === "v2" ? "all" : null;
     const commands = new KeyCommands({
       cluster,
@@ -65,6 +65,7 @@ export async function openClusterAccess(
     return {
       clusterId: header.clusterId,
       apiVersion,
+      isTikv,
       txn: { commands, timestamps, background, locks },
       raw: new RawRequests(env, rawScope, { retryTimeoutMs }),
       placement,

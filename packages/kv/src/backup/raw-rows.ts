@@ -5,7 +5,8 @@ import type { WireRange } from "../client/key-space.ts";
 import { keyAfter } from "../client/keys.ts";
 import { scanRawRegion } from "../client/raw/raw-scan.ts";
 import { isRefusal } from "../client/refusals.ts";
-import { formOfRow, timestampBytes } from "../core/index.ts";
+import { formOf } from "../client/tikv-keys.ts";
+import { timestampBytes } from "../core/index.ts";
 import type { KvPair } from "../proto/kvrpcpb.ts";
 import type { ClusterAccess } from "./cluster-access.ts";
 import { pageRowsMax, type RawFamily, type Row, rawFamilies } from "./records.ts";
@@ -58,8 +59,7 @@ async function isTransactional(
   { kind, key, value }: Pick<Row, "kind" | "key" | "value">,
   signal: AbortSignal,
 ): Promise<boolean> {
-  const record = kind === "default" ? null : Buffer.from(value);
-  const form = formOfRow(kind, Buffer.concat([Buffer.from("z"), key]), record);
+  const form = formOf(kind, { key, value });
   if (form !== "either") return form === "transactional";
   const start = Buffer.from(key.subarray(0, -timestampBytes));
   const range = { start, end: Buffer.concat([start, Buffer.alloc(timestampBytes + 1, 0xff)]) };
@@ -80,8 +80,8 @@ async function withExpiry(
   const nowS = await clusterSeconds(access);
   const found = await Promise.all(
     rows.map(async (row) => {
-      const { notFound, ttl } = await readTtl(access, row, signal);
-      return notFound ? [] : [{ ...row, expiresAtS: ttl === 0n ? 0n : nowS + ttl }];
+      const ttl = await access.raw.ttlOf(row.key, cfOf(row.kind), { signal });
+      return ttl === null ? [] : [{ ...row, expiresAtS: ttl === 0n ? 0n : nowS + ttl }];
     }),
   );
   return found.flat();
@@ -134,7 +134,7 @@ export async function findRawFamilies(
 export async function supportsTtl(access: ClusterAccess, signal: AbortSignal): Promise<boolean> {
   if (access.apiVersion === "v2") return true;
   try {
-    await readTtl(access, { kind: "default", key: Buffer.of(0) }, signal);
+    await access.raw.ttlOf(Buffer.of(0), "", { signal });
     return true;
   } catch (error) {
     if (errorCode(error) === "refused" && isRefusal(error, "no-ttl")) return false;
@@ -157,16 +157,6 @@ async function readPage(
     return pairs.length > 0 ? "stop" : "next-region";
   });
   return pairs;
-}
-
-function readTtl(
-  { raw }: ClusterAccess,
-  { kind, key }: Pick<Row, "kind" | "key">,
-  signal: AbortSignal,
-) {
-  return raw.call(key, { signal }, (store, context, call) =>
-    store.RawGetKeyTTL({ key, cf: cfOf(kind), context }, call),
-  );
 }
 
 /** With API V2, TiKV rejects any name, even `default`. */

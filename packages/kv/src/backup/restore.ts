@@ -74,6 +74,8 @@ export async function restoreCluster(
   const { reader, access } = deps;
   const { id: backupId, records, origin } = reader.backup;
   checkOrigin(reader);
+  // TiKV cannot hold off its clients during a restore, and exits after a raw write to `lock`.
+  if (access.isTikv) throw refuse("its stores are TiKV's; restore into a Sampan cluster");
   const resumeAt = await readProgress(env, access, backupId);
   if (resumeAt === null) await checkEmpty(env, access, signal);
   // A log may add keys to those that its backup counts.

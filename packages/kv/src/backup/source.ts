@@ -3,7 +3,6 @@
 
 import type { BackupSession, BackupSource, Item, PackedBatch } from "@sampan/backup/source";
 import { type Env, errorMessage, IoError } from "@sampan/env";
-import { type KeyKinds, readKeyKinds } from "../client/key-kinds.ts";
 import { isRefusal } from "../client/refusals.ts";
 import { readRestoreMarks } from "../client/restore-marks.ts";
 import { TransactionError } from "../client/txn/transaction-error.ts";
@@ -13,16 +12,9 @@ import { type KeyMode, physicalMs, type Timestamp } from "../core/index.ts";
 import { ExportUnsupported, exportChunks } from "./chunks/export-chunks.ts";
 import type { ClusterAccess } from "./cluster-access.ts";
 import { type CallPd, readPdSettings } from "./pd-settings.ts";
-import { findRawFamilies, readRawRows, withoutTransactions } from "./raw-rows.ts";
-import {
-  encodeCluster,
-  encodeRow,
-  modeOfRow,
-  type RawFamily,
-  type Row,
-  rawFamilies,
-  recordFormat,
-} from "./records.ts";
+import { readRawRows, withoutTransactions } from "./raw-rows.ts";
+import { encodeCluster, encodeRow, modeOfRow, type Row, recordFormat } from "./records.ts";
+import { findKinds, hasTidbKeysInV2, refuse } from "./source-kinds.ts";
 import { readTransactionalRows } from "./transactional-rows.ts";
 
 export interface SourceOptions {
@@ -58,18 +50,20 @@ async function openSession(
   await checkNotRestoring(env, access);
   const timestamp = await access.txn.timestamps.next();
   // The kinds are detected after the timestamp is taken, or the first keys could be missed.
-  const recorded = await readKeyKinds(env, access);
-  const kinds = await findKinds(access, { mode: options.mode, recorded }, signal);
-  const isMixed = recorded?.isMixed === true;
-  const mainMode = options.mode === undefined && recorded?.isMixed ? recorded.mode : null;
+  const { isMixed, mainMode, ...kinds } = await findKinds(env, access, options.mode, signal);
   // PD's settings have no versions, so they are read as close to the timestamp as possible.
   const { callPd, onWarning: warn = () => undefined } = options;
   const pd = callPd && (await readPdSettings(env, { access, callPd, warn }));
   if (isMixed && mainMode === null) {
-    const remedy = "to back up both, leave out --txn and --raw";
+    const remedy = access.isTikv
+      ? "back up the others separately"
+      : "to back up both, leave out --txn and --raw";
     warn(
       `the cluster has both kinds of keys, and this backup only the ${options.mode} ones; ${remedy}`,
     );
+  }
+  if (await hasTidbKeysInV2(env, access, signal)) {
+    warn("the backup leaves out TiDB's keys, which are in no keyspace; move them with br");
   }
   const hold = await keepServiceSafePoint(env, access, timestamp);
 
@@ -194,35 +188,7 @@ export async function checkNotRestoring(env: Env, access: ClusterAccess): Promis
   }
 }
 
-async function findKinds(
-  access: ClusterAccess,
-  { mode, recorded }: { readonly mode: KeyMode | undefined; readonly recorded: KeyKinds | null },
-  signal: AbortSignal,
-): Promise<{ readonly transactional: boolean; readonly raw: readonly RawFamily[] }> {
-  if (access.apiVersion === "v2") {
-    if (mode === undefined) return { transactional: true, raw: ["default"] };
-    throw refuse("with API V2, a backup has both kinds of keys; leave out --txn and --raw");
-  }
-  if (recorded?.isMixed) {
-    return { transactional: mode !== "raw", raw: mode === "transactional" ? [] : rawFamilies };
-  }
-  const raw = mode === "transactional" ? mode : await findRawFamilies(access, signal);
-  if (raw === "transactional") {
-    if (mode === "raw") throw refuse("it holds transactional keys; leave out --raw");
-    return { transactional: true, raw: [] };
-  }
-  // Upstream TiKV serves a raw scan of transactional data, whose records are in these two families.
-  if ((mode ?? recorded?.mode) !== "raw" && raw.some((family) => family !== "default")) {
-    throw refuse("its keys may be transactional or raw; specify --txn or --raw");
-  }
-  return { transactional: false, raw };
-}
-
 /** No transaction can scan past a raw key that is a region's boundary, or in `write` or `lock`. */
 function isBlockedByRawKey(error: unknown): boolean {
   return isRefusal(error, "undecodable");
-}
-
-function refuse(why: string): IoError {
-  return new IoError("refused", `cannot back up the cluster: ${why}`);
 }

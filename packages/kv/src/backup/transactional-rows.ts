@@ -1,5 +1,5 @@
-// Reads and writes transactional keys. The client's transactions are not used, because their limits
-// on keys and values are lower than those of a store.
+// Reads and writes transactional keys. The client's transactions are not used, because a store may hold
+// keys and values beyond their limits.
 
 import { type Env, errorCode } from "@sampan/env";
 import type { WireRange } from "../client/key-space.ts";
@@ -40,9 +40,10 @@ export async function hasTransactionalRows(
   env: Env,
   { txn, retryTimeoutMs }: ClusterAccess,
   signal: AbortSignal,
+  range: WireRange = txn.commands.scope.space.all,
 ): Promise<boolean> {
   const reader = new SnapshotReader(env, txn, await txn.timestamps.next());
-  const scan = { range: txn.commands.scope.space.all, limit: 1, reverse: false, keysOnly: true };
+  const scan = { range, limit: 1, reverse: false, keysOnly: true };
   return (await reader.scan(scan, { forMs: retryTimeoutMs, signal })).length > 0;
 }
 

@@ -18,12 +18,12 @@ import { RawClient } from "./raw/raw-client.ts";
 import { RawRequests } from "./raw/raw-requests.ts";
 import { RegionClient } from "./region-client.ts";
 import { Backoffer } from "./routing/backoffer.ts";
-import type { KeyScope } from "./routing/by-region.ts";
 import { Cluster } from "./routing/cluster.ts";
 import { KeyCommands } from "./routing/key-commands.ts";
 import { Placement } from "./routing/placement.ts";
 import type { ReplicaRead } from "./routing/replica-selector.ts";
 import { type StaleOptions, type StaleSnapshot, StaleSnapshots } from "./stale/stale-snapshot.ts";
+import { type FoundKinds, searchStoredRows } from "./tikv-keys.ts";
 import type { Transport } from "./transport.ts";
 import { BackgroundTasks } from "./txn/background-tasks.ts";
 import { type KeyHistory, readKeyHistory } from "./txn/key-history.ts";
@@ -102,7 +102,7 @@ export class KvClient {
   readonly #transport: Transport;
   readonly #placement: Placement;
   readonly #cluster: Cluster;
-  readonly #rawScope: KeyScope;
+  readonly #rawRequests: RawRequests;
   readonly #parts: TransactionDeps;
   readonly #stale: StaleSnapshots;
 
@@ -114,8 +114,9 @@ export class KvClient {
     this.#placement = placement;
     this.#cluster = new Cluster(env, { transport, placement }, parts.replicaRead);
     const cluster = this.#cluster;
-    this.#rawScope = { cluster, space: new KeySpace("raw", keyspace) };
-    this.raw = new RawClient(new RawRequests(env, this.#rawScope, { retryTimeoutMs }));
+    const rawScope = { cluster, space: new KeySpace("raw", keyspace) };
+    this.#rawRequests = new RawRequests(env, rawScope, { retryTimeoutMs });
+    this.raw = new RawClient(this.#rawRequests);
     const commands = new KeyCommands({ cluster, space: new KeySpace("transactional", keyspace) });
     const timestamps = new Timestamps(env, placement, { retryTimeoutMs });
     const background = new BackgroundTasks(env.log);
@@ -172,11 +173,41 @@ export class KvClient {
     return readKeyKinds(this.#env, { placement: this.#placement, retryTimeoutMs });
   }
 
+  /**
+   * Searches a TiKV, or the client's keyspace in it, for the kinds of keys that it holds. Returns null
+   * if the stores are Sampan's, which refuse the wrong kind themselves.
+   */
+  async searchKeyKinds(): Promise<FoundKinds | null> {
+    // Only Sampan's PD has a record, and reading it needs no region to be available.
+    if ((await this.keyKinds()) !== null) return null;
+    const kind = await this.#rawRequests.storeKind();
+    if (!kind.isTikv) return null;
+    if (kind.apiVersion === "v1") {
+      if (kind.hasTtl) return { modes: ["raw"], isComplete: true };
+      return await searchStoredRows(this.#rawRequests);
+    }
+    const modes: KeyMode[] = [];
+    const first = { keysOnly: true, pageEntries: 1 };
+    if (!(await this.raw.scan({}, first).next()).done) modes.push("raw");
+    if (!(await (await this.begin()).scan({}, first).next()).done) modes.push("transactional");
+    return { modes, isComplete: true };
+  }
+
   /** Lists and splits regions. An API V1 cluster has keys of one mode; a keyspace has both. */
   regions(face: KeyMode): RegionClient {
     const { commands, retryTimeoutMs } = this.#parts;
-    const scope = face === "raw" ? this.#rawScope : commands.scope;
-    return new RegionClient(this.#env, scope, { face, retryTimeoutMs });
+    if (face !== "raw")
+      return new RegionClient(this.#env, commands.scope, { face, retryTimeoutMs });
+    const options = { face, retryTimeoutMs, checkSplit: () => this.#checkRawSplit() };
+    return new RegionClient(this.#env, this.#rawRequests.scope, options);
+  }
+
+  /** With API V1, TiKV makes any raw key a boundary, and no transaction can scan past one. */
+  async #checkRawSplit(): Promise<void> {
+    if (this.#rawRequests.scope.space.context.keyspaceId !== undefined) return;
+    if ((await this.searchKeyKinds())?.modes.includes("transactional")) {
+      throw new IoError("refused", "cannot split at a raw key: this TiKV holds transactional keys");
+    }
   }
 
   /** Returns the remaining MVCC versions of a transactional key, and its lock. */

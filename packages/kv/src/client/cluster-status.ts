@@ -1,15 +1,13 @@
 // Reads a cluster's status from PD, and its API version from a store.
 
 import { type Env, errorCode } from "@sampan/env";
-import { apiVersionProbeKey } from "../core/index.ts";
 import { type Store, StoreState } from "../proto/metapb.ts";
 import type { Region } from "../proto/pdpb.ts";
-import { KeySpace } from "./key-space.ts";
 import { readRestoreMarks } from "./restore-marks.ts";
 import { Backoffer } from "./routing/backoffer.ts";
 import type { Cluster } from "./routing/cluster.ts";
-import { KeyCommands } from "./routing/key-commands.ts";
 import type { Leader, Placement } from "./routing/placement.ts";
+import { readStoreKind } from "./store-kind.ts";
 import { statusOf, unimplemented } from "./transport.ts";
 
 export interface ClusterStatus {
@@ -131,17 +129,12 @@ async function askRegionCount({ driver }: Leader, signal: AbortSignal): Promise<
   }
 }
 
-/** Probes with a V2 request, which only a V2 store accepts. No call returns the API version. */
-export async function readApiVersion(
+async function readApiVersion(
   env: Env,
-  { cluster, retryTimeoutMs }: Omit<StatusDeps, "placement">,
+  { cluster, retryTimeoutMs }: StatusDeps,
 ): Promise<ClusterStatus["apiVersion"]> {
-  const commands = new KeyCommands({ cluster, space: new KeySpace("raw", "all") });
-  const key = apiVersionProbeKey;
-  const backoffer = new Backoffer(env, { forMs: retryTimeoutMs });
   try {
-    const { error } = await commands.send(key, { type: "rawGet", value: { key } }, backoffer);
-    return error === "" ? "v2" : "v1";
+    return (await readStoreKind(env, cluster, { forMs: retryTimeoutMs })).apiVersion;
   } catch (error) {
     if (errorCode(error) !== "unavailable") throw error;
     return null;

@@ -40,6 +40,7 @@ export type { RegionClient, RegionInfo } from "./region-client.ts";
 export type { ReplicaRead } from "./routing/replica-selector.ts";
 export { createLockCleaner, type LockCleanerOptions } from "./stale/lock-cleaner.ts";
 export type { StaleOptions, StaleSnapshot } from "./stale/stale-snapshot.ts";
+export type { FoundKinds } from "./tikv-keys.ts";
 export type { CallOptions, Client, RpcConnection, Transport } from "./transport.ts";
 export type { KeyChange, KeyHistory, KeyLock, KeyVersion } from "./txn/key-history.ts";
 export type { KvTransaction, ScanOptions, TransactionOptions } from "./txn/transaction.ts";

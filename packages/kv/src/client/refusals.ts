@@ -4,12 +4,14 @@ import { errorMessage } from "@sampan/env";
 import { unfinishedRestoreMessage } from "../core/index.ts";
 
 const messages = {
-  "no-keyspace": /^keyspace .* does not exist$/,
-  "needs-api-v1": /API version 2, but this cluster serves 0/,
-  "needs-api-v2": /API version 0, but this cluster serves 2/,
+  "no-keyspace": /keyspace .*does not exist/,
+  "needs-api-v1":
+    /API version 2, but this cluster serves 0|(storage|storage_api_version): V1(ttl)?, req\w+: V2/,
+  "needs-api-v2":
+    /API version 0, but this cluster serves 2|(storage|storage_api_version): V2, (req\w+: V1|key|range)/,
   "transactional-only": /keeps transactional data/,
   // These two overlap, so ask for one only after a request that can cause it.
-  "raw-only-api": /V1TTL/,
+  "raw-only-api": /V1TTL|V1ttl, req\w+: V1/,
   "no-ttl": /ttl/i,
   "unfinished-restore": new RegExp(unfinishedRestoreMessage),
   undecodable: /cannot decode the region boundary|malformed/,

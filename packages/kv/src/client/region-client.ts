@@ -24,17 +24,24 @@ export class RegionClient {
   readonly #scope: KeyScope;
   readonly #face: KeyMode;
   readonly #retryTimeoutMs: number;
+  readonly #checkSplit: (() => Promise<void>) | undefined;
 
   /** Use `client.regions` to get an instance. */
   constructor(
     env: Env,
     scope: KeyScope,
-    options: { readonly face: KeyMode; readonly retryTimeoutMs: number },
+    options: {
+      readonly face: KeyMode;
+      readonly retryTimeoutMs: number;
+      /** Throws if the cluster must not be split at this kind of keys. */
+      readonly checkSplit?: () => Promise<void>;
+    },
   ) {
     this.#env = env;
     this.#scope = scope;
     this.#face = options.face;
     this.#retryTimeoutMs = options.retryTimeoutMs;
+    this.#checkSplit = options.checkSplit;
   }
 
   /**
@@ -70,6 +77,7 @@ export class RegionClient {
 
   /** Splits regions so that each key starts one. */
   async split(keys: readonly Bytes[]): Promise<void> {
+    await this.#checkSplit?.();
     // Concurrent splits of one region would fail each other, and each step needs its own timeout.
     for (let at = 0; at < keys.length; at += splitKeysMax) {
       await this.#split(keys.slice(at, at + splitKeysMax));
@@ -79,7 +87,7 @@ export class RegionClient {
   async #split(keys: readonly Bytes[]): Promise<void> {
     const { cluster, space } = this.#scope;
     const wanted = {
-      items: keys.map((key) => space.toWire(bytesOf(key))),
+      items: keys.map((key) => space.toWire(bytesOf(key))).filter(({ length }) => length > 0),
       keyOf: (key: Uint8Array) => key,
       bytesOf: ({ length }: Uint8Array) => length,
       countMax: splitKeysMax,
@@ -91,7 +99,12 @@ export class RegionClient {
       const answer = await cluster.call(
         space,
         region,
-        (store, context, call) => store.SplitRegion({ splitKeys, isRawKv, context }, call),
+        async (store, context, call) => {
+          const response = await store.SplitRegion({ splitKeys, isRawKv, context }, call);
+          // TiKV returns this error if each key already starts a region.
+          const isSplit = response.regionError?.message.includes("no valid key found for split");
+          return isSplit ? { ...response, regionError: null } : response;
+        },
         backoffer,
       );
       if (answer !== null) cluster.regions.replace(region, answer.regions);

@@ -100,6 +100,7 @@ export {
   supportedFeatures,
   tooOldMessage,
 } from "./features.ts";
+export { writtenKeyBytesMax } from "./key-size.ts";
 export { type LastChange, lastChangeUnknown } from "./last-change.ts";
 export {
   decodeLock,

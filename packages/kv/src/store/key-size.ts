@@ -1,14 +1,11 @@
 // The limit on the size of a written key. Release 0.1.0 had none, so longer keys may be stored.
 // They can still be read, locked, deleted and restored from a backup.
 
-import { restoreSource } from "../core/index.ts";
+import { restoreSource, writtenKeyBytesMax } from "../core/index.ts";
 import type { Context } from "../proto/kvrpcpb.ts";
-
-/** Matches TiKV's storage.max-key-size. */
-export const keyBytesMax = 8 * 1024;
 
 /** Returns why the key cannot be written, or null if it can. */
 export function keySizeError({ length }: Uint8Array, context: Context | null): string | null {
-  if (length <= keyBytesMax || context?.requestSource === restoreSource) return null;
-  return `KeyTooLarge: the key has ${length} bytes; the limit is ${keyBytesMax}`;
+  if (length <= writtenKeyBytesMax || context?.requestSource === restoreSource) return null;
+  return `KeyTooLarge: the key has ${length} bytes; the limit is ${writtenKeyBytesMax}`;
 }

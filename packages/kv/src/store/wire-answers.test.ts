@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { writtenKeyBytesMax } from "../core/index.ts";
 import type { Draft } from "../proto/codec.ts";
 import { Op } from "../proto/kvrpcpb.ts";
 import {
@@ -9,7 +10,6 @@ import {
   BatchCommandsResponse,
   type CommandRequest,
 } from "../proto/tikvpb.ts";
-import { keyBytesMax } from "./key-size.ts";
 import type { Store } from "./store.ts";
 import { call, contextOf, copied, withStore } from "./testing/store-world.ts";
 
@@ -69,10 +69,10 @@ test("a key above 8 KiB cannot be written, but can be locked and deleted", () =>
         (await call(store, "RawDelete", raw)).error,
       ];
     };
-    assert.deepEqual(await errorsOf(keyBytesMax, 10n), Array(7).fill(""));
+    assert.deepEqual(await errorsOf(writtenKeyBytesMax, 10n), Array(7).fill(""));
     const tooLong = "KeyTooLarge: the key has 8193 bytes; the limit is 8192";
     const errors = [tooLong, tooLong, tooLong, "", tooLong, "", ""];
-    assert.deepEqual(await errorsOf(keyBytesMax + 1, 20n), errors);
+    assert.deepEqual(await errorsOf(writtenKeyBytesMax + 1, 20n), errors);
   }));
 
 test("MvccGetByStartTs finds a transaction by its lock or by its record", () =>

@@ -13,9 +13,9 @@ import {
   scanLimitMax,
 } from "./txn.ts";
 
-export function checkKey(key: Key): void {
+export function checkKey(key: Key, bytesMax: number = keyBytesMax): void {
   if (key.length === 0) throw new StoreError("key-empty", "a key must not be empty");
-  if (key.length > keyBytesMax) throw keyTooLong(key.length);
+  if (key.length > bytesMax) throw keyTooLong(key.length, bytesMax);
 }
 
 export function checkReadKeys(keys: readonly Key[]): void {
@@ -52,9 +52,9 @@ export function checkCount(range: Range, { skip, limit, keyPart }: CountOptions)
 }
 
 function checkBound(bound: Key): void {
-  if (bound.length > keyBytesMax + 1) throw keyTooLong(bound.length);
+  if (bound.length > keyBytesMax + 1) throw keyTooLong(bound.length, keyBytesMax);
 }
 
-function keyTooLong(bytes: number): StoreError {
-  return new StoreError("key-too-long", `the key has ${bytes} bytes; the limit is ${keyBytesMax}`);
+function keyTooLong(bytes: number, bytesMax: number): StoreError {
+  return new StoreError("key-too-long", `the key has ${bytes} bytes; the limit is ${bytesMax}`);
 }

@@ -5,6 +5,7 @@ import { checkKey } from "./limits.ts";
 import {
   type Entry,
   type Key,
+  keyBytesMax,
   type Range,
   type ScanOptions,
   StoreError,
@@ -35,11 +36,12 @@ export function keyName(key: Uint8Array): string {
 
 export interface WriteLimits {
   readonly keysMax: number;
+  readonly keyBytesMax: number;
   /** The limit for keys and values together. */
   readonly bytesMax: number;
 }
 
-const contractLimits = { keysMax: transactionKeysMax, bytesMax: transactionBytesMax };
+const contractLimits = { keysMax: transactionKeysMax, keyBytesMax, bytesMax: transactionBytesMax };
 
 export class WriteBuffer {
   readonly #limits: WriteLimits;
@@ -64,16 +66,16 @@ export class WriteBuffer {
   }
 
   put(key: Key, value: Uint8Array): void {
-    this.#set({ type: "put", key, value, name: checkedName(key) });
+    this.#set({ type: "put", key, value, name: this.#checkedName(key) });
   }
 
   delete(key: Key): void {
-    this.#set({ type: "delete", key, value: empty, name: checkedName(key) });
+    this.#set({ type: "delete", key, value: empty, name: this.#checkedName(key) });
   }
 
   /** Does nothing if the key is already written, since a write takes part in conflict detection. */
   lock(key: Key): void {
-    const name = checkedName(key);
+    const name = this.#checkedName(key);
     if (this.#mutations.has(name)) return;
     this.#set({ type: "lock", key, value: empty, name });
   }
@@ -164,6 +166,11 @@ export class WriteBuffer {
     return mutations;
   }
 
+  #checkedName(key: Key): string {
+    checkKey(key, this.#limits.keyBytesMax);
+    return keyName(key);
+  }
+
   #set(mutation: Mutation): void {
     const before = this.#mutations.get(mutation.name);
     const count = this.#mutations.size + (before === undefined ? 1 : 0);
@@ -179,11 +186,6 @@ export class WriteBuffer {
     this.#bytes = bytes;
     if (before === undefined) this.#newNames.push(mutation.name);
   }
-}
-
-function checkedName(key: Key): string {
-  checkKey(key);
-  return keyName(key);
 }
 
 function bytesOf(mutation: Mutation): number {

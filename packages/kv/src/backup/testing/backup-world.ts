@@ -71,6 +71,7 @@ async function startCluster(
     access,
     admin,
     hooks,
+    transport,
     /** Runs the store's background work, which resolves timestamps. */
     run(): void {
       const stop = new AbortController();

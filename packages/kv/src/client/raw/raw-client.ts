@@ -185,13 +185,14 @@ export class RawClient {
 
   /**
    * Returns the remaining TTL in seconds, 0 if the key never expires, or null if it does not exist.
+   * Requires API V1TTL or V2.
    */
   async getTtl(key: Bytes, options: CallerOptions = {}): Promise<number | null> {
-    const wireKey = this.#key(key);
-    const answer = await this.#requests.call(wireKey, options, (store, context, call) =>
-      store.RawGetKeyTTL({ key: wireKey, context }, call),
-    );
-    return answer.notFound ? null : Number(answer.ttl);
+    const ttl = await this.#requests.ttlOf(this.#key(key), "", options);
+    if (ttl !== 0n) return ttl === null ? null : Number(ttl);
+    // With API V2, TiKV also returns 0 for a deleted key.
+    const { isTikv, apiVersion } = await this.#requests.storeKind(options);
+    return isTikv && apiVersion === "v2" && (await this.get(key, options)) === null ? null : 0;
   }
 
   /** Returns the checksum of all entries in the range, across regions. */

@@ -15,6 +15,7 @@ import {
 import type { StoreCall } from "../routing/cluster.ts";
 import type { CommandName, RequestOf, ResponseOf } from "../routing/commands.ts";
 import type { KnownRegion } from "../routing/region-cache.ts";
+import { readStoreKind, type StoreKind } from "../store-kind.ts";
 
 export interface CallerOptions {
   /**
@@ -31,11 +32,38 @@ export class RawRequests {
   readonly scope: KeyScope;
   readonly #env: Env;
   readonly #retryTimeoutMs: number;
+  #storeKind: StoreKind | null = null;
 
   constructor(env: Env, scope: KeyScope, options: { readonly retryTimeoutMs: number }) {
     this.#env = env;
     this.scope = scope;
     this.#retryTimeoutMs = options.retryTimeoutMs;
+  }
+
+  /** The result is cached, because a store cannot change its API version. */
+  async storeKind({ signal }: CallerOptions = {}): Promise<StoreKind> {
+    const options = { forMs: this.#retryTimeoutMs, signal };
+    this.#storeKind ??= await readStoreKind(this.#env, this.scope.cluster, options);
+    return this.#storeKind;
+  }
+
+  /**
+   * Returns the remaining TTL in seconds, 0 if the key never expires, or null if it does not exist.
+   * No other code may send RawGetKeyTTL, because a TiKV without TTL exits when it receives one.
+   */
+  async ttlOf(key: Uint8Array, cf: string, options: CallerOptions): Promise<bigint | null> {
+    const kind = await this.storeKind(options);
+    if (kind.isTikv && kind.hasTtl === null) {
+      const cause = "it is too old to report whether keys can expire, and may exit if asked";
+      throw new IoError("unsupported", `cannot read expiry times from this TiKV: ${cause}`);
+    }
+    if (kind.isTikv && !kind.hasTtl) {
+      throw new IoError("refused", "cannot read a TTL: this TiKV runs without storage.enable-ttl");
+    }
+    const { notFound, ttl } = await this.call(key, options, (store, context, call) =>
+      store.RawGetKeyTTL({ key, cf, context }, call),
+    );
+    return notFound ? null : ttl;
   }
 
   /** Sends a command to the region that contains the wire key. */

@@ -3,66 +3,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Draft } from "../../proto/codec.ts";
-import type {
-  BatchCommandsRequest,
-  BatchCommandsResponse,
-  CommandRequest,
-  CommandResponse,
-} from "../../proto/tikvpb.ts";
-import { BatchCommandsResponse as ResponseFrame } from "../../proto/tikvpb.ts";
+import type { CommandRequest, CommandResponse } from "../../proto/tikvpb.ts";
 import { responseBytes } from "../../store/response-size.ts";
 import { openClient } from "../client.ts";
 import { type SimulatedCluster, withSimulatedCluster } from "../testing/simulated-cluster.ts";
-import type { CallOptions, Transport } from "../transport.ts";
+import { type Call, type Hooks, withHooks } from "../testing/transport-hooks.ts";
 import { requestBytes } from "./request-size.ts";
 
-type Call = (request: never, options?: CallOptions) => unknown;
-
-interface Hooks {
-  /** Returns false to withhold the request from the store. */
-  onRequest?(request: CommandRequest): boolean;
-  onSent?(frame: BatchCommandsRequest): void;
-  onReceived?(frame: BatchCommandsResponse): void;
-  /** Returns a response to deliver instead of the store's. */
-  replace?(response: CommandResponse): Draft<CommandResponse> | null;
-  onClose?(address: string): void;
-  /** Wrappers of unary calls, by name. */
-  readonly calls?: Readonly<Record<string, (call: Call) => Call>>;
-}
-
-function connectWith({ world, transport: real }: SimulatedCluster, hooks: Hooks) {
-  async function* sent(frames: AsyncIterable<BatchCommandsRequest>) {
-    for await (const frame of frames) {
-      hooks.onSent?.(frame);
-      const passes = frame.requests.map((each) => each && (hooks.onRequest?.(each) ?? true));
-      const requests = frame.requests.filter((_, index) => passes[index]);
-      yield { requests, requestIds: frame.requestIds.filter((_, index) => passes[index]) };
-    }
-  }
-  const BatchCommands = (call: Call): Call =>
-    async function* (frames, options) {
-      const received = call(sent(frames) as never, options);
-      for await (const frame of received as AsyncIterable<BatchCommandsResponse>) {
-        hooks.onReceived?.(frame);
-        const responses = frame.responses.map((each) => (each && hooks.replace?.(each)) ?? each);
-        const decoded = ResponseFrame.decode(ResponseFrame.encode({ ...frame, responses }));
-        assert.ok(decoded.ok);
-        yield decoded.value;
-      }
-    };
-  const transport: Transport = {
-    connect: (address) => ({
-      close: () => hooks.onClose?.(address),
-      client(service) {
-        const calls: Record<string, Call> = { ...real.connect(address).client(service) };
-        for (const [name, wrap] of Object.entries({ BatchCommands, ...hooks.calls })) {
-          if (calls[name] !== undefined) calls[name] = wrap(calls[name]);
-        }
-        return calls as never;
-      },
-    }),
-  };
-  return openClient(world.env, { transport }, { endpoints: ["pd.test:2379"] });
+function connectWith({ world, transport }: SimulatedCluster, hooks: Hooks) {
+  const deps = { transport: withHooks(transport, hooks) };
+  return openClient(world.env, deps, { endpoints: ["pd.test:2379"] });
 }
 
 async function keysOf(entries: AsyncIterable<{ readonly key: Buffer }>): Promise<string[]> {
@@ -166,7 +116,7 @@ for (const mode of ["raw", "transactional"] as const) {
       };
       const starts: Uint8Array[] = [];
       const client = await connectWith(cluster, { onRequest });
-      const keys = ["\xff".repeat(mode === "raw" ? 8_192 : 4_096), "b", "a"];
+      const keys = ["\xff".repeat(8_192), "b", "a"];
       for (const key of keys) {
         const writer = mode === "raw" ? client.raw : await client.begin();
         await writer.put(Buffer.from(key, "latin1"), "v");

@@ -1,11 +1,13 @@
 // The bounds and the limit of one scan request.
 
+import { writtenKeyBytesMax } from "../../core/index.ts";
 import type { KvPair } from "../../proto/kvrpcpb.ts";
+import { StoreError } from "../../txn/txn.ts";
 import type { WireRange } from "../key-space.ts";
 
 const noBytes = Buffer.alloc(0);
-/** Greater than every key that TiKV accepts: its default `max-key-size` is 8 KiB. */
-const afterAllKeys = Buffer.alloc(8 * 1024 + 1, 0xff);
+/** Greater than every key that a store accepts. */
+const afterAllKeys = Buffer.alloc(writtenKeyBytesMax + 1, 0xff);
 
 /**
  * A reverse scan starts below its start key. TiKV reads an empty start key as the least key, not as
@@ -22,6 +24,8 @@ export function scanBounds(
 const responseBytesTarget = 8 * 2 ** 20;
 /** The limit until the size of entries is known. */
 const firstEntries = 4;
+/** TiKV allocates room for a whole limit before it scans, and exits if that fails. */
+const entriesMax = 10_240;
 
 /**
  * The protocol limits a scan only by its number of entries, so the client derives that number from
@@ -31,7 +35,14 @@ export class ScanSizer {
   #entries = firstEntries;
 
   limit(wanted: number, keysOnly: boolean): number {
-    return keysOnly ? wanted : Math.min(wanted, this.#entries);
+    const limit = Math.min(wanted, entriesMax);
+    if (!Number.isInteger(limit) || limit < 1) {
+      throw new StoreError(
+        "limit",
+        `a scan's page must have 1 to ${entriesMax} entries, not ${wanted}`,
+      );
+    }
+    return keysOnly ? limit : Math.min(limit, this.#entries);
   }
 
   observe(pairs: readonly KvPair[], keysOnly: boolean): void {

@@ -3,7 +3,7 @@
 // min_commit_ts or waits, at most for the lock's TTL (Percolator, section 2.2; TiKV's async
 // commit).
 
-import type { Env } from "@sampan/env";
+import { type Env, IoError } from "@sampan/env";
 import { physicalMs, type Timestamp, timestampMax } from "../../core/index.ts";
 import { type LockInfo, Op } from "../../proto/kvrpcpb.ts";
 import { nameOf } from "../keys.ts";
@@ -226,6 +226,10 @@ export class LockResolver {
     { lockVersion: startVersion }: LockInfo,
     { commitTs, backoffer }: { readonly commitTs: Timestamp; readonly backoffer: Backoffer },
   ): Promise<void> {
+    // TiKV exits if it receives this request with a start_ts of 0.
+    if (startVersion === 0n) {
+      throw new IoError("corrupt", "cannot resolve a lock that has no start timestamp");
+    }
     const answers = await this.#deps.commands.sendAll(
       "resolveLock",
       {
@@ -252,12 +256,12 @@ type Group = readonly [LockInfo, ...LockInfo[]];
 /**
  * Groups locks that share an outcome. The start_ts alone is not enough: a stale pessimistic lock
  * may name an earlier primary while its transaction writes other keys. A shared lock has its owners
- * nested inside it.
+ * nested inside it. It has no start_ts of its own.
  */
 function byTransaction(locks: readonly LockInfo[]): readonly Group[] {
   const groups = new Map<string, [LockInfo, ...LockInfo[]]>();
   const seen = new Set<string>();
-  for (const lock of locks) {
+  for (const lock of locks.flatMap(ownersOf)) {
     const name = `${lock.lockVersion}/${nameOf(lock.key)}`;
     if (seen.has(name)) continue;
     seen.add(name);
@@ -268,4 +272,9 @@ function byTransaction(locks: readonly LockInfo[]): readonly Group[] {
     else group.push(lock);
   }
   return [...groups.values()];
+}
+
+function ownersOf(lock: LockInfo): LockInfo[] {
+  if (lock.sharedLockInfos.length === 0) return [lock];
+  return lock.sharedLockInfos.map((owner) => ({ ...owner, sharedLockInfos: [] }));
 }

@@ -2,7 +2,7 @@
 // snapshot at its start timestamp, overlaid with its own writes.
 
 import type { Env } from "@sampan/env";
-import { type Timestamp, timestampMax } from "../../core/index.ts";
+import { type Timestamp, timestampMax, writtenKeyBytesMax } from "../../core/index.ts";
 import type { StoredView } from "../../txn/open-transaction.ts";
 import { getManyOver, scanOver } from "../../txn/own-writes.ts";
 import { WriteBuffer } from "../../txn/write-buffer.ts";
@@ -54,7 +54,7 @@ export class KvTransaction {
   readonly #env: Env;
   readonly #parts: TransactionDeps;
   readonly #options: TransactionOptions;
-  readonly #writes = new WriteBuffer(writeLimits);
+  readonly #writes: WriteBuffer;
   readonly #view: StoredView;
   /** If its versions were garbage-collected, the transaction could miss both data and conflicts. */
   readonly #checkSafePoint: () => Promise<void>;
@@ -67,6 +67,8 @@ export class KvTransaction {
     this.#env = env;
     this.#parts = parts;
     this.#options = options;
+    const keyBytesMax = writtenKeyBytesMax - parts.commands.scope.space.all.start.length;
+    this.#writes = new WriteBuffer({ ...writeLimits, keyBytesMax });
     const view = new View(env, { ...parts, options: this.#backoffer() }, startTs);
     const moment = { readTs: startTs, isNewest: true };
     this.#checkSafePoint = watchSafePoint({ clock: env.clock, safePoint }, moment, tooOld);

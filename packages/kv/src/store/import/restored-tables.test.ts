@@ -7,14 +7,19 @@ import { join } from "node:path";
 import { Readable } from "node:stream";
 import { type TestContext, test } from "node:test";
 import { createNodeEnv } from "@sampan/env/node";
-import { dataRange, encodeWrite, newWrite, versionKey } from "../../core/index.ts";
+import {
+  dataRange,
+  encodeWrite,
+  newWrite,
+  versionKey,
+  writtenKeyBytesMax,
+} from "../../core/index.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { createMemoryEngine } from "../../engine/memory.ts";
 import { openRocksEngine, openSstFiles } from "../../engine/rocksdb.ts";
 import type { SstBuilder } from "../../engine/sst-files.ts";
 import { putTable } from "../../engine/tables/tables.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
-import { keyBytesMax } from "../key-size.ts";
 import { buildRestoredTables, type RestoreSource } from "./restored-tables.ts";
 import { entryRowBytes } from "./table-ingest.ts";
 
@@ -56,7 +61,7 @@ async function openBackup(context: TestContext) {
   put("e1", 1);
   put("e2", entryRowBytes);
   put("f1", 1);
-  put("f2".padEnd(keyBytesMax), 1);
+  put("f2".padEnd(writtenKeyBytesMax), 1);
   const open = async (builder: SstBuilder) =>
     files.open(Readable.from([await builder.finish({ type: "lz4", level: 0 })]));
   const pair = { writes: await open(writes), values: await open(values) };

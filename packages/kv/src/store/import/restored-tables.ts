@@ -2,11 +2,16 @@
 // (native/table_rewrite.h), and other engines get the same rows from here.
 
 import { restoreVersion } from "../../core/actions/restore.ts";
-import { encodeWrite, newWrite, putCommitted, type Timestamp } from "../../core/index.ts";
+import {
+  encodeWrite,
+  newWrite,
+  putCommitted,
+  type Timestamp,
+  writtenKeyBytesMax,
+} from "../../core/index.ts";
 import { encodeInvertedTimestamp } from "../../core/timestamp.ts";
 import type { StagedTable, TableFiles } from "../../engine/engine.ts";
 import type { RewriteRule } from "../../proto/import-sstpb.ts";
-import { keyBytesMax } from "../key-size.ts";
 import type { KeyRange } from "../regions/region-guard.ts";
 import { type FilePair, lowerInFiles, readRestoredRows } from "./restored-rows.ts";
 import { entryRowBytes } from "./table-ingest.ts";
@@ -54,7 +59,7 @@ export async function buildRestoredTables(
     recordStart,
     recordEnd: commitTs === null ? restoredAbove.subarray(recordStart.length) : none,
     rowBytesMax: entryRowBytes,
-    keyBytesMax,
+    keyBytesMax: writtenKeyBytesMax,
   });
 }
 

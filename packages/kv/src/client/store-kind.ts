@@ -1,0 +1,48 @@
+// Finds out whether the stores are TiKV's or Sampan's, and their API version. No call returns that, but
+// a store names its own version when it refuses a read of another.
+
+import { type Env, errorCode, errorMessage } from "@sampan/env";
+import { apiVersionProbeKey } from "../core/index.ts";
+import { KeySpace } from "./key-space.ts";
+import { isRefusal } from "./refusals.ts";
+import { Backoffer, type BackofferOptions } from "./routing/backoffer.ts";
+import type { Router } from "./routing/by-region.ts";
+import { KeyCommands } from "./routing/key-commands.ts";
+
+export type StoreKind =
+  /** Sampan's stores refuse what they do not serve, so a client may send them any request. */
+  | { readonly isTikv: false; readonly apiVersion: "v1" | "v2" }
+  | {
+      readonly isTikv: true;
+      /** V1TTL counts as V1. */
+      readonly apiVersion: "v1" | "v2";
+      /** Null if the store does not name its version, as a TiKV from before API V2 does not. */
+      readonly hasTtl: boolean | null;
+    };
+
+/** Fails with the `IoError` `unavailable` if no store responds. */
+export async function readStoreKind(
+  env: Env,
+  cluster: Router,
+  options: BackofferOptions,
+): Promise<StoreKind> {
+  const backoffer = new Backoffer(env, options);
+  const key = apiVersionProbeKey;
+  async function refusalOf(keyspace: "all" | null): Promise<string> {
+    const commands = new KeyCommands({ cluster, space: new KeySpace("raw", keyspace) });
+    try {
+      return (await commands.send(key, { type: "rawGet", value: { key } }, backoffer)).error;
+    } catch (error) {
+      if (errorCode(error) !== "refused" && !isRefusal(error, "unfinished-restore")) throw error;
+      return errorMessage(error);
+    }
+  }
+  const ofV2 = await refusalOf("all");
+  const refusal = ofV2 || (await refusalOf(null));
+  const apiVersion = ofV2 === "" && refusal !== "" ? "v2" : "v1";
+  if (refusal.includes("but this cluster serves") || isRefusal(refusal, "unfinished-restore")) {
+    return { isTikv: false, apiVersion };
+  }
+  const named = /storage: (V1|V1ttl|V2),/.exec(refusal)?.[1];
+  return { isTikv: true, apiVersion, hasTtl: named === undefined ? null : named !== "V1" };
+}

@@ -1,0 +1,60 @@
+// Makes a Sampan store identify itself as TiKV 8.5 does, and records the requests on which TiKV exits.
+
+import type { CommandRequest } from "../../proto/tikvpb.ts";
+import type { Transport } from "../transport.ts";
+import { CallFailed } from "./handler-transport.ts";
+import { type Call, type Hooks, withHooks } from "./transport-hooks.ts";
+
+/** `unnamed` is a TiKV from before API V2, which ignores a request's version. */
+export type TikvStorage = "V1" | "V1ttl" | "V2" | "unnamed";
+
+export interface LikeTikv {
+  readonly transport: Transport;
+  /** The names of the requests that would have stopped a TiKV. */
+  readonly fatal: readonly string[];
+}
+
+export function likeTikv(real: Transport, storage: TikvStorage, hooks: Hooks = {}): LikeTikv {
+  const fatal: string[] = [];
+  const missing = (): Call => () => Promise.reject(new CallFailed(12, "unknown method"));
+  const RawGetKeyTTL =
+    (call: Call): Call =>
+    (request, options) => {
+      if (storage === "V1" || storage === "unnamed") fatal.push("RawGetKeyTTL");
+      return call(request, options);
+    };
+  const transport = withHooks(real, {
+    onRequest(request) {
+      if (isFatal(request)) fatal.push(request.type);
+      return true;
+    },
+    replace(response) {
+      if (response.type !== "rawGet" || !response.value.error.includes("API version")) {
+        return hooks.replace?.(response) ?? null;
+      }
+      const versions = `storage: ${storage}, request: ${storage === "V2" ? "V1" : "V2"}`;
+      const error = `Api version in request does not match with TiKV storage, cmd: raw_get, ${versions}`;
+      return { type: "rawGet", value: storage === "unnamed" ? { notFound: true } : { error } };
+    },
+    calls: { RawGetKeyTTL, ExchangeFacts: missing, SampanExportChunk: missing, ...hooks.calls },
+  });
+  return { transport, fatal };
+}
+
+function isFatal({ type, value }: CommandRequest): boolean {
+  switch (type) {
+    case "scan":
+      // TiKV allocates over 50 bytes for each entry of the limit.
+      return value.limit > 2 ** 24;
+    case "scanLock":
+      return value.endKey.length > 0 && Buffer.compare(value.startKey, value.endKey) > 0;
+    case "resolveLock":
+      return value.startVersion === 0n && value.keys.length > 0;
+    case "rawBatchPut":
+      return value.cf === "lock" || (value.forCas && value.pairs.length === 0);
+    case "rawBatchDelete":
+      return value.forCas && value.keys.length === 0;
+    default:
+      return false;
+  }
+}
