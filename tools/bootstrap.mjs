@@ -29,6 +29,7 @@ const commands = {
       "kubernetes",
       "image",
       "tidb",
+      "tikv",
       "harbor",
       "release",
       "rootless",

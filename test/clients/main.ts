@@ -88,6 +88,7 @@ const usage = `usage: npm run clients -- [NAME… | --part PART] [--except NAME]
        npm run clients -- package [--short | --global-git]
        npm run clients -- kubernetes [SCENARIO…] [--help]
        npm run clients -- tidb [PART…] [--help]
+       npm run clients -- tikv [PART…] [--help]
        npm run clients -- harbor [PART…] [--help]
        npm run clients -- differential [KIND…] [--help]
 
@@ -117,6 +118,7 @@ The name kubernetes runs another, which installs the Helm chart on a cluster wit
 The name tidb runs a third, which runs TiDB on the key-value store.
 The name harbor runs a fourth, which tests with a running Harbor, and writes to it.
 The name differential runs a fifth, which compares the store with the TiKV in BENCH_TIKV.
+The name tikv runs a sixth, which uses that TiKV as a client and moves its data to Sampan.
 
   --part PART           run only the clients of ${Object.keys(parts).join(", ")}
   --except NAME         leave out this client; can be repeated

@@ -261,6 +261,8 @@ const suites = [
     command: "npm run --silent clients -- harbor",
     ...soakAlone,
   },
+  // Moves data from the TiKV in BENCH_TIKV, and runs the commands on it. Skipped without that variable.
+  { name: "tikv", command: "npm run --silent clients -- tikv", ...soakAlone },
 
   // The cluster grows from one store to five and shrinks to three under load.
   { name: "crash-kv-growth", command: `${crash} kv-growth`, ...soakRounds(1) },
