@@ -31,9 +31,11 @@ const rawV2: KeySpace = { api: "v2", mode: "raw" };
 export const clusters: readonly (readonly KeySpace[])[] = [[v1], [rawV1], [rawTtl], [rawV2, v2]];
 
 const together = { size: 256 };
-const twoPhase = { wave: together, generate: transactions(["two-phase"]) };
+/** More transactions at once would overload a store. */
+const few = { size: 64 };
+const twoPhase = { wave: few, generate: transactions(["two-phase"]) };
 const pipelined = {
-  wave: together,
+  wave: few,
   generate: transactions(["pipelined", "pipelined", "two-phase"]),
 };
 const computed = {

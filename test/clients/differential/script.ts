@@ -30,11 +30,21 @@ export type Request = Routed & { readonly ms?: number } & Draft<
     kvrpcpb.PrewriteRequest &
       kvrpcpb.PessimisticLockRequest &
       kvrpcpb.ResolveLockRequest &
+      kvrpcpb.CheckTxnStatusRequest &
+      kvrpcpb.FlushRequest &
       kvrpcpb.ScanRequest &
       kvrpcpb.RawBatchPutRequest &
       kvrpcpb.RawBatchScanRequest &
       kvrpcpb.RawCASRequest
   >;
+
+/** The fields of the transactional responses that the suite looks into. */
+export type Response = Draft<
+  kvrpcpb.PrewriteResponse &
+    kvrpcpb.ScanResponse &
+    kvrpcpb.ScanLockResponse &
+    Pick<kvrpcpb.MvccGetByKeyResponse, "info">
+>;
 
 export type Fields = Readonly<Record<string, unknown>>;
 

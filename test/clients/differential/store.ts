@@ -3,6 +3,7 @@
 // The suite's keys are in three regions, which start at y, yc and ye. That is above the keyspace that
 // TiKV's PD splits off even under API V1. Scripts that need only one region use the middle one.
 
+import { inspect } from "node:util";
 import type { Clock } from "@sampan/env";
 import type { Client, Transport } from "@sampan/kv/client";
 import {
@@ -31,6 +32,7 @@ export interface KeySpace {
 
 interface Routing {
   readonly regionError?: errorpb.RegionError | null;
+  readonly error?: kvrpcpb.KeyError | null;
   readonly status?: number;
 }
 
@@ -117,8 +119,9 @@ export class Store {
           return { status: error.code };
         })
         .finally(() => timer.cancel());
-      if (!isTemporary(response.regionError)) return response as ResponseOf<Name>;
-      if (attempt === attemptsMax) throw new Error(`${method}: ${response.regionError?.message}`);
+      if (!isTemporary(response)) return response as ResponseOf<Name>;
+      if (attempt === attemptsMax)
+        throw new Error(`${method} is still refused: ${inspect(response)}`);
       this.#contexts.delete(name);
       await this.clock.sleep(retryMs);
     }
@@ -214,8 +217,9 @@ export class Store {
   }
 }
 
-function isTemporary(error: errorpb.RegionError | null | undefined): boolean {
-  if (!error) return false;
+function isTemporary({ error: keyError, regionError: error }: Routing): boolean {
+  // An overloaded Sampan skips a rollback that would release no lock.
+  if (!error) return /overloaded/.test(keyError?.retryable ?? "");
   const { epochNotMatch, maxTimestampNotSynced, notLeader, regionNotFound, serverIsBusy } = error;
   const kinds = [epochNotMatch, maxTimestampNotSynced, notLeader, regionNotFound, serverIsBusy];
   return kinds.some(Boolean) || error.storeNotMatch !== null;

@@ -27,6 +27,9 @@ export async function raw(sequence: Sequence): Promise<void> {
     if (method === "RawGetKeyTTL" && space.api === "v1") continue;
     if (request.forCas && (request.keys ?? request.pairs)?.length === 0) continue;
     await session.perform(method, { ...request, cf });
+    // The response does not show whether the store has used the batch's old field for the TTL.
+    if (method === "RawBatchPut" && request.ttl && space.api !== "v1")
+      await session.send("RawGetKeyTTL", { key: request.pairs?.[0]?.key ?? keys[0], cf });
   }
   await session.send("RawScan", {
     startKey: sequence.key(""),

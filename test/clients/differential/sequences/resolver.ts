@@ -34,7 +34,7 @@ export async function checkAndResolve(sequence: Sequence, txn: Transaction): Pro
     "KvCheckTxnStatus",
     request,
   );
-  if (!sequence.isOk || chance(0.3)) return;
+  if (!sequence.isOk || chance(0.2)) return;
   if (commitVersion !== 0n) return resolve(commitVersion);
   if (action === Action.ttlExpirePessimisticRollback || action === Action.lockNotExistDoNothing) {
     const keys = chance(0.3) ? [] : sorted(some(txn.keys));

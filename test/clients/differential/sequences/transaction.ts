@@ -190,6 +190,8 @@ export class Transaction {
     if (response.minCommitTs === 0n && response.onePcCommitTs === 0n) this.protocol = "two-phase";
     else if (response.onePcCommitTs === 0n) this.protocol = "async";
     this.#minCommitTs = latest(this.#minCommitTs, response.minCommitTs, response.onePcCommitTs);
+    // A client that dies here leaves the decision to the resolvers.
+    this.isGone = chance(this.protocol === "async" ? 0.4 : 0.1);
     if (this.#written.size < this.keys.length) return;
     this.phase = this.protocol === "two-phase" ? "prewritten" : "committed";
     if (this.phase === "committed") this.commitVersion = this.#minCommitTs;

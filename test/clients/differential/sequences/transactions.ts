@@ -1,9 +1,9 @@
 // Up to three transactions at a time on up to three keys, with readers, lock resolvers, and late
 // duplicates of any earlier write.
 
-import { timestampMax } from "@sampan/kv/core";
+import { type Timestamp, timestampMax } from "@sampan/kv/core";
 import { kvrpcpb } from "@sampan/kv/proto";
-import type { Request } from "../script.ts";
+import type { Request, Response, Step } from "../script.ts";
 import { checkAndResolve } from "./resolver.ts";
 import type { Sequence } from "./sequence.ts";
 import { type Protocol, Transaction } from "./transaction.ts";
@@ -15,7 +15,7 @@ export function transactions(protocols: readonly Protocol[]) {
   return async (sequence: Sequence): Promise<void> => {
     const { choices, session } = sequence;
     const { chance, pick, some } = choices;
-    const keys = [...pick(["a", "ab", "ab", "abc", "abc"])].map((name) => sequence.key(name));
+    const keys = [...pick(["a", "ab", "ab", "ab", "abc", "abc"])].map((name) => sequence.key(name));
     const all: Transaction[] = [];
     // This read gives both stores the same max_ts.
     await session.send("KvGet", { key: keys[0], version: sequence.tick() });
@@ -24,10 +24,12 @@ export function transactions(protocols: readonly Protocol[]) {
       const begins = running.length === 0 || (running.length < runningMax && chance(0.2));
       const txn = begins ? new Transaction(sequence, some(keys), pick(protocols)) : pick(running);
       if (begins) all.push(txn);
-      if (chance(0.55)) await txn.advance();
+      const holder = all.find(({ startVersion }) => startVersion === lockMet(session.steps));
+      if (holder !== undefined && chance(0.5)) await checkAndResolve(sequence, holder);
+      else if (chance(0.55)) await txn.advance();
       else if (chance(0.4)) await read(sequence, keys, all);
       else if (chance(0.35)) await checkAndResolve(sequence, pick(all));
-      else if (chance(0.3)) await touchPrimary(sequence, txn);
+      else if (chance(begins ? 0.05 : 0.3)) await touchPrimary(sequence, txn);
       else if (!(await repeatWrite(sequence, all))) break;
       // The stores can treat locks differently in these without showing it in the response.
       const last = session.steps.at(-1)?.action ?? "";
@@ -36,6 +38,13 @@ export function transactions(protocols: readonly Protocol[]) {
     }
     await sequence.audit(keys);
   };
+}
+
+/** Returns the start_ts of the lock that the last request has met, if any. */
+function lockMet(steps: readonly Step[]): Timestamp | undefined {
+  const { error, errors, pairs }: Response = steps.at(-1)?.response ?? {};
+  const all = [error, ...(errors ?? []), ...(pairs ?? []).map((pair) => pair.error)];
+  return all.find((each) => each?.locked)?.locked?.lockVersion;
 }
 
 function touchPrimary(sequence: Sequence, txn: Transaction): Promise<unknown> {
