@@ -25,8 +25,12 @@ const requests = services.flatMap(({ methods }) =>
   Object.values(methods).map(({ request }: proto.Method<unknown, unknown>) => request),
 );
 
-/** The code that serves requests. */
+/** A coprocessor request carries one of these as bytes. */
+const plans = [proto.tipb.DAGRequest, proto.tipb.AnalyzeReq, proto.tipb.ChecksumRequest];
+
+/** The code that serves requests, and the code that runs plans. */
 const serverFolders = ["kv/src/store", "kv/src/pd", "kv/src/core", "server/src/kv"];
+const planFolders = ["coprocessor/src", "kv/src/store/coprocessor"];
 
 /** Sampan's own fields in kvproto's messages start here. */
 const ownNumberMin = 1000;
@@ -61,7 +65,7 @@ function collect({ name, definition }: proto.Message<unknown>): void {
       collect(field.message);
   }
 }
-requests.forEach(collect);
+[...requests, ...plans].forEach(collect);
 
 const declared = [...messages].flatMap(([message, { fields }]) =>
   Object.entries(fields).map(([name, field]) => ({ message, name, field })),
@@ -92,9 +96,8 @@ test("every declared field has the protocol's number and name", () => {
   );
 });
 
-// This goes by name, so it misses a field that has the name of another one that is read.
-test("the servers' code reads every decoded field that is not harmless", () => {
-  const code = serverFolders.flatMap((folder) => {
+function wordsIn(folders: readonly string[]): Set<string> {
+  const code = folders.flatMap((folder) => {
     const path = join(root, "packages", folder);
     return readdirSync(path, { recursive: true, encoding: "utf8" })
       .filter((file) => file.endsWith(".ts") && !/\.test\.ts$|testing\//.test(file))
@@ -102,10 +105,16 @@ test("the servers' code reads every decoded field that is not harmless", () => {
         readFileSync(join(path, file), "utf8").replace(/\/\*.*?\*\/|\/\/ [^\n]*/gs, ""),
       );
   });
-  const words = new Set(code.join("\n").match(/\w+/g));
-  const unread = declared.filter(
-    ({ name, field }) => field.harmless === undefined && !words.has(name),
-  );
+  return new Set(code.join("\n").match(/\w+/g));
+}
+
+// This goes by name, so it misses a field that has the name of another one that is read.
+test("the servers' code reads every decoded field that is not harmless", () => {
+  const [serverWords, planWords] = [wordsIn(serverFolders), wordsIn(planFolders)];
+  const unread = declared.filter(({ message, name, field }) => {
+    const words = message.startsWith("tipb.") ? planWords : serverWords;
+    return field.harmless === undefined && !words.has(name);
+  });
   assert.deepEqual(
     unread.map(({ message, name }) => `${message} ${name}`),
     [],

@@ -20,3 +20,4 @@ export * as replicationpb from "./replicationpb.ts";
 export * as resourceManager from "./resource-manager.ts";
 export type { Method, Service } from "./service.ts";
 export * as tikvpb from "./tikvpb.ts";
+export * as tipb from "./tipb.ts";
