@@ -230,7 +230,9 @@ test("writes split a region only if a store without a replica can take a part", 
   assert.deepEqual(hotPlans(three(), key, 0, { writes: 200_000 }), []);
   assert.deepEqual(hotPlans(three(), key, 50_000, { writes: 50_000 }), []);
   assert.deepEqual(hotPlans(three(), key, 50_000, { writes: 10_000 }), ["split"]);
-  assert.deepEqual(hotPlans(new Hosts("abcd").add(1, 1, 2, 3), key, 0, { writes: 40_000 }), ["split"]);
+  assert.deepEqual(hotPlans(new Hosts("abcd").add(1, 1, 2, 3), key, 0, { writes: 40_000 }), [
+    "split",
+  ]);
 });
 
 test("a hot leader does not move beside one of its followers", () => {
