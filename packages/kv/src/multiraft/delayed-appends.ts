@@ -56,8 +56,8 @@ export class DelayedAppends {
     this.#send = send;
   }
 
-  /** Returns the followers whose appends may be delayed. Call it once for a group's new entries. */
-  beyondQuorum(group: Group): readonly PeerId[] {
+  /** Records that a group has new entries, and returns the followers whose appends may be delayed. */
+  beginAppends(group: Group): readonly PeerId[] {
     const nowMs = this.#clock.monotonic();
     const isBusy = nowMs < this.#busyUntilMs;
     this.#busyUntilMs = nowMs + periodMs;

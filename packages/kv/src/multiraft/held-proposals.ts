@@ -5,8 +5,11 @@
 import type { Clock, Timer } from "@sampan/env";
 import type { Group } from "./group.ts";
 
-/** A distant follower, a slow disk or a group without a quorum delays the other groups by this at most. */
-export const holdMsMax = 2;
+/**
+ * Proposals are held only for this long after the last release. A distant follower, a slow disk or a group
+ * without a quorum therefore delays the other groups by no more, and occasional writes not at all.
+ */
+export const holdMsMax = 4;
 
 export class HeldProposals {
   readonly #clock: Clock;
@@ -15,7 +18,7 @@ export class HeldProposals {
   /** The groups that were released last. */
   #inFlight: readonly Group[] = [];
   #timer: Timer | null = null;
-  #isDue = false;
+  #holdUntilMs = 0;
 
   /** `onDue` must lead to a call of `release`. */
   constructor(clock: Clock, onDue: () => void) {
@@ -36,20 +39,27 @@ export class HeldProposals {
     this.#inFlight = this.#inFlight.filter((each) => each !== group);
   }
 
+  /** Lets the next `release` return the held groups. */
+  endHold(): void {
+    this.#holdUntilMs = 0;
+  }
+
   /** Returns the groups that must now pass their proposals to Raft: all that are held, or none. */
   release(isWritingLog: boolean): readonly Group[] {
     if (this.#held.size === 0) return [];
+    const nowMs = this.#clock.monotonic();
     const isBusy = isWritingLog || this.#inFlight.some(({ proposals }) => proposals.hasInFlight);
-    if (isBusy && !this.#isDue) {
-      this.#timer ??= this.#clock.timer(holdMsMax, () => {
-        this.#isDue = true;
+    if (isBusy && nowMs < this.#holdUntilMs) {
+      this.#timer ??= this.#clock.timer(this.#holdUntilMs - nowMs, () => {
+        this.#timer = null;
+        this.endHold();
         this.#onDue();
       });
       return [];
     }
     this.#timer?.cancel();
     this.#timer = null;
-    this.#isDue = false;
+    this.#holdUntilMs = nowMs + holdMsMax;
     this.#inFlight = [...this.#held];
     this.#held.clear();
     return this.#inFlight;

@@ -240,7 +240,7 @@ export class LogStorage implements Storage {
   }
 
   /**
-   * Like `put` and `written` without entries, while no write is in flight. Returns false, and does
+   * Like `put` and `written` without entries, while this group has no append in flight. Returns false, and does
    * nothing, if the hard state must be written.
    */
   takeCommit(hardState: HardState | null): boolean {

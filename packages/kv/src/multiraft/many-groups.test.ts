@@ -117,6 +117,19 @@ test("a group without a quorum delays each other group once, and briefly", () =>
     assert.ok(times.filter((ms) => ms > holdMsMax).length <= others.length);
   }));
 
+test("an append that gets no response does not make its node look slow for long", () =>
+  withCluster(async ({ clock, far, leader, network, write }) => {
+    await write(20);
+    await clock.sleep(100);
+    network.drops = (_, node) => node === 3;
+    await write(1, leader.peers.slice(0, 1));
+    network.drops = (group, node) => node === 3 && group === 1;
+    await write(40, leader.peers.slice(1));
+    far.counts.appends = 0;
+    const { length: writes } = await write(40, leader.peers.slice(1));
+    assert.ok(far.counts.appends < writes / 5, `${far.counts.appends} appends`);
+  }));
+
 test("if the chosen follower's node stalls, each group waits for the other one once", () =>
   withCluster(async ({ network, write }) => {
     await write(20);

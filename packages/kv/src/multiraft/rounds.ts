@@ -44,7 +44,7 @@ export class Rounds {
   readonly #appends: DelayedAppends;
   readonly #held: HeldProposals;
   #due = new Set<Group>();
-  /** The responses to other peers. They wait for the next round, to share its frames. */
+  /** The responses to other peers. They are sent at the end of a round, to share its frames. */
   readonly #responses: { readonly group: GroupId; readonly message: Message }[] = [];
   #isScheduled = false;
   #isStopped = false;
@@ -90,6 +90,7 @@ export class Rounds {
   /** Starts all delayed work, and delays no more, because the engines are about to close. */
   stop(): void {
     this.#isStopped = true;
+    this.#held.endHold();
     this.run();
     this.#appends.flushAll();
     this.storage.applyAllNow();
@@ -140,7 +141,7 @@ export class Rounds {
     for (const message of messages) {
       if (this.#isStopped || !mayAppendLater(group, message)) this.#dispatch(group, message);
       else {
-        beyondQuorum ??= this.#appends.beyondQuorum(group);
+        beyondQuorum ??= this.#appends.beginAppends(group);
         if (beyondQuorum.includes(message.to)) this.#appends.delay(group, message);
         else this.#appends.send(group, message);
       }

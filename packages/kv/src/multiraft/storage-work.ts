@@ -29,6 +29,7 @@ const applyDelayMs = 25;
 const delayedBytesMax = 32 * 1024;
 /** A write takes no further operations beyond this size. The engine copies it, and refuses a huge one. */
 const batchBytesMax = 16 * 1024 * 1024;
+/** A larger batch is not reused, so that an idle node does not keep its memory. */
 const reusedBytesMax = 2 * 1024 * 1024;
 
 export interface StorageListener {

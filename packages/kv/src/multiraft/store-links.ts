@@ -220,9 +220,19 @@ export class StoreLinks {
     sendPieces(await this.#deps.connect(store), ...stream);
 
   /** Calls `Watch` on a store. Rejects if the store does not respond. */
-  async ask(store: StoreId, question: Draft<WaitQuestion>, mayRetry = true): Promise<WaitAnswer> {
-    const cached = this.#asked.get(store);
-    const opening = cached ?? this.#deps.connect(store);
+  async ask(store: StoreId, question: Draft<WaitQuestion>): Promise<WaitAnswer> {
+    const wasOpen = this.#asked.has(store);
+    try {
+      return await this.#askOnce(store, question);
+    } catch (error) {
+      // The store may have restarted since the last call, also at another address.
+      if (!wasOpen || this.#signal?.aborted === true) throw error;
+      return await this.#askOnce(store, question);
+    }
+  }
+
+  async #askOnce(store: StoreId, question: Draft<WaitQuestion>): Promise<WaitAnswer> {
+    const opening = this.#asked.get(store) ?? this.#deps.connect(store);
     this.#asked.set(store, opening);
     try {
       const connection = await opening;
@@ -230,10 +240,6 @@ export class StoreLinks {
     } catch (error) {
       if (this.#asked.get(store) === opening) this.#asked.delete(store);
       opening.then((connection) => connection.close()).catch(() => undefined);
-      // The store may have restarted since the last call, also at another address.
-      if (mayRetry && cached !== undefined && this.#signal?.aborted !== true) {
-        return this.ask(store, question, false);
-      }
       throw error;
     }
   }

@@ -68,7 +68,7 @@ const responseBytesMax = 2 ** 30;
 /** A quarter of a connection's stream IDs, so that the client moves before the server tells it to. */
 const callsMaxDefault = 2 ** 28;
 /**
- * Until the server responds, grpc-js keeps this much of a call to resend it. A Raft stream gets no
+ * Until the server responds, grpc-js keeps this much of a call to resend it. PD's Raft stream gets no
  * response, and its small messages take many times their size in memory.
  */
 const retryBytesMax = 16 * 1024;
@@ -202,7 +202,7 @@ async function send(
       if (stream.destroyed) return;
       if (!stream.write(request)) await drained(stream);
       // grpc-js sends one message in each turn of the event loop, and queues the others. In a busy process
-      // that queue would delay Raft's heartbeats by seconds. At their source, messages share a frame.
+      // that queue would delay PD's Raft heartbeats by seconds. At their source, messages share a frame.
       await setImmediate();
     }
     stream.end();

@@ -9,8 +9,9 @@ import {
   constants,
   type IncomingHttpHeaders,
 } from "node:http2";
-import { isIPv6 } from "node:net";
+import { connect as connectTcp, isIP, isIPv6, type Socket } from "node:net";
 import { unescape as percentDecode } from "node:querystring";
+import { connect as connectTls } from "node:tls";
 import { type Clock, IoError, type Timer } from "@sampan/env";
 import type { Method, Service } from "../proto/service.ts";
 import type { CallOptions, Client, RpcConnection, TlsIdentity } from "./client.ts";
@@ -31,38 +32,53 @@ export function connectLink(
   { host, port }: PortAddress,
   tls: TlsIdentity | null,
 ): RpcConnection {
+  const socket = tls === null ? connectTcp({ host, port }) : openTls({ host, port }, tls);
   const authority = `${isIPv6(host) ? `[${host}]` : host}:${port}`;
-  const buffer = (bytes: Uint8Array | undefined) => bytes && Buffer.from(bytes);
   const session = connect(`${tls === null ? "http" : "https"}://${authority}`, {
-    ca: buffer(tls?.authorities),
-    cert: buffer(tls?.own?.certificate),
-    key: buffer(tls?.own?.key),
+    createConnection: () => socket,
     // Node's limit would reset a stream with a large frame.
     maxSessionMemory: Number.MAX_SAFE_INTEGER,
   });
   // The calls fail with the same error.
   session.on("error", () => undefined);
-  const stopPings = keepAlive(clock, session);
+  const close = (error?: Error): void => {
+    stopPings();
+    session.destroy(error);
+    // The session would keep its socket open until a silent host has taken the last bytes.
+    socket.destroy();
+  };
+  const stopPings = keepAlive(clock, session, close);
   session.once("close", stopPings);
   return {
     client: (service) => clientOf(session, service),
     isConnecting: () => session.connecting && !session.destroyed,
-    close: () => {
-      stopPings();
-      if (session.destroyed) return;
-      // The socket stays open while a silent host does not take its last bytes.
-      session.unref();
-      session.destroy();
-    },
+    close: () => close(),
   };
 }
 
+function openTls(address: PortAddress, { authorities, own }: TlsIdentity): Socket {
+  const buffer = (bytes: Uint8Array | undefined) => bytes && Buffer.from(bytes);
+  return connectTls({
+    ...address,
+    // RFC 6066 forbids an address as the server name. Node then verifies the certificate against `host`.
+    ...(isIP(address.host) === 0 && { servername: address.host }),
+    ALPNProtocols: ["h2"],
+    ca: buffer(authorities),
+    cert: buffer(own?.certificate),
+    key: buffer(own?.key),
+  });
+}
+
 /** Returns the function that stops it. */
-function keepAlive(clock: Clock, session: ClientHttp2Session): () => void {
+function keepAlive(
+  clock: Clock,
+  session: ClientHttp2Session,
+  close: (error: Error) => void,
+): () => void {
   let timer: Timer;
   const ping = (): void => {
     if (session.destroyed) return;
-    const fail = () => session.destroy(new IoError("timeout", "the store does not answer a ping"));
+    const fail = () => close(new IoError("timeout", "the store does not answer a ping"));
     timer = clock.timer(pingTimeoutMs, fail);
     if (session.connecting) session.once("connect", restart);
     else session.ping((error) => error === null && restart());

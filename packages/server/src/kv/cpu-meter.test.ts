@@ -15,4 +15,5 @@ test("the CPU meter reports the last window of ten seconds, and not a burst with
   assert.deepEqual(after(5_000, 1, 2), { hasIdleThread: true, hasBusyHost: false });
   assert.deepEqual(after(10_000, 0.1, 0.2), { hasIdleThread: false, hasBusyHost: true });
   assert.deepEqual(after(10_000, 0.1, 3), { hasIdleThread: false, hasBusyHost: false });
+  assert.deepEqual(after(10_000, 0.1, Number.NaN), { hasIdleThread: false, hasBusyHost: false });
 });

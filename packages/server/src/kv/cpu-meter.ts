@@ -13,7 +13,7 @@ export interface CpuReport {
 /** Totals in milliseconds. Only their differences count. */
 export interface IdleTimes {
   readonly threadMs: number;
-  /** The sum of all cores. */
+  /** The sum of all cores. If it is NaN, the machine does not count as busy. */
   readonly hostMs: number;
 }
 
@@ -45,9 +45,17 @@ export function createCpuMeter(
   };
 }
 
-/** `os.cpus()` also reads each core's frequency, which can block for milliseconds. */
 function readIdleTimes(): IdleTimes {
-  const [, , , , idle, ioWait] = readFileSync("/proc/stat", "latin1").split(/ +/, 6);
-  const hostMs = (Number(idle) + Number(ioWait)) * msPerTick;
-  return { threadMs: performance.eventLoopUtilization().idle, hostMs };
+  return { threadMs: performance.eventLoopUtilization().idle, hostMs: readHostIdleMs() };
+}
+
+/** `os.cpus()` also reads each core's frequency, which can block for milliseconds. */
+function readHostIdleMs(): number {
+  try {
+    const [, , , , idle, ioWait] = readFileSync("/proc/stat", "latin1").split(/ +/, 6);
+    return (Number(idle) + Number(ioWait)) * msPerTick;
+  } catch {
+    // The heartbeat must go on if the file is hidden, or the process is out of descriptors.
+    return Number.NaN;
+  }
 }

@@ -194,7 +194,7 @@ test("an operator and a merge replace each voter with the one on its own host", 
 });
 
 function hotPlans(
-  hosts: Hosts,
+  hosts: Pick<Hosts, "regions" | "stores">,
   splitKey: Uint8Array | null,
   reads = 40_000,
   { writes = 0, ...cpu } = {},
@@ -222,6 +222,12 @@ test("a region is split only if its store's thread is saturated and another core
   assert.deepEqual(plans({ hasIdleThread: true, hasBusyHost: false }), []);
   assert.deepEqual(plans({ hasIdleThread: false, hasBusyHost: true }), []);
   assert.deepEqual(plans({ hasIdleThread: false, hasBusyHost: false }), ["split"]);
+});
+
+test("a region whose queries fill its machine is split for a store on another one", () => {
+  const { regions, stores } = new Hosts("abc").add(1, 1, 2, 3);
+  const busy = stores.map((one) => ({ ...one, hasIdleThread: true, hasBusyHost: one.id === 1 }));
+  assert.deepEqual(hotPlans({ regions, stores: busy }, Buffer.of(0, 7)), ["split"]);
 });
 
 test("writes split a region only if a store without a replica can take a part", () => {

@@ -144,8 +144,8 @@ function relieve(input: HotInput, { busiest, candidates, workAt }: Relief): HotP
     .find(({ region, to }) => input.mayLeadAt(region, to));
   if (move !== undefined) return { type: "move", region: move.region, to: move.to };
   // The parts of a region share fewer frames, so they cost more CPU time than the whole. That pays only if
-  // this store's thread is the bottleneck, and the other store has a core for its part.
-  if (busiest.hasIdleThread === true) return null;
+  // this store's thread or machine is the bottleneck, and the other store has a core for its part.
+  if (busiest.hasIdleThread === true && busiest.hasBusyHost !== true) return null;
   for (const { gap, hasBusyHost, isCopy, region, to, work } of options) {
     if (hasBusyHost) continue;
     const key = region.load.splitKey;
