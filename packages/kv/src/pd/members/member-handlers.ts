@@ -118,10 +118,12 @@ export function memberRoutes(
         // fails.
         if (member() === null && isNew)
           return { hasStarted: false, group: BigInt(initial ? groupOf(initial) : 0) };
-        const { groupId, members } = present();
+        const { groupId, hasReplayed, members } = present();
         const known = members.find((each) => each.name === name);
         // A member that has just joined has no records until it receives a snapshot.
         const mustJoin = known === undefined ? members.length > 0 : hasJoined({ peer: known.id });
+        // A power failure can undo the record of a start, until the log has been applied again.
+        if (known?.hasStarted === false && !mustJoin && !hasReplayed) throw notLeader();
         return {
           hasStarted: known?.hasStarted ?? false,
           mustJoin,

@@ -54,6 +54,8 @@ interface OpenGroup {
   readonly group: Group;
   readonly membership: Membership;
   readonly diskCheck: DiskCheck;
+  /** The end of the log when the member was opened. */
+  readonly foundIndex: number;
 }
 
 const tickMs = 100;
@@ -137,7 +139,7 @@ export class PdMember {
     const blank = newMessage("heartbeat-response", noPeer, { from: peer });
     const sendReport = (to: number) => member.#send(id, blank, to);
     const diskCheck = new DiskCheck(env, { ...deps, generations, group, member, sendReport });
-    member.#openGroup = { group, membership, diskCheck };
+    member.#openGroup = { group, membership, diskCheck, foundIndex: group.storage.lastIndex };
     const { incoming, outgoing } = group.node.status.configuration;
     if (isVoter({ incoming, outgoing }, peer) && incoming.size === 1 && outgoing.size === 0) {
       // The only voter need not wait for an election timeout.
@@ -157,6 +159,12 @@ export class PdMember {
 
   get members(): readonly MemberRecord[] {
     return this.#machine.members;
+  }
+
+  /** False while `members` may lack a change that was in the log before this member's restart. */
+  get hasReplayed(): boolean {
+    const { foundIndex, group } = this.#opened;
+    return group.visibleIndex >= Math.min(foundIndex, group.node.status.lastIndex);
   }
 
   /** The member that clients and stores should call, or null if none is serving. */
