@@ -58,8 +58,9 @@ async function checkWrongKind({ apiVersion, folder, modes, refuses }: Source): P
     return;
   }
   const wrong = modes.includes("raw") ? "--txn" : "--raw";
-  await refuses(/does not match the cluster/, "put", "k", "v", wrong);
+  const rule = ["rule", "set", "wrong", "--count", "1", "--prefix", "k"];
+  for (const write of [["put", "k", "v"], ["delete", "k"], ["region", "split", "k"], rule])
+    await refuses(/does not match the cluster/, ...write, wrong);
   await refuses(new RegExp(`leave out ${wrong}`), "backup", join(folder, "wrong"), wrong);
   await refuses(/cannot use --keyspace/, "get", "k", "--keyspace", "DEFAULT");
-  if (wrong === "--raw") await refuses(/holds transactional keys/, "region", "split", "k", wrong);
 }

@@ -2,7 +2,7 @@
 
 import { errorCode, errorMessage } from "@sampan/env";
 import type { NodeEnv } from "@sampan/env/node";
-import type { Entry, KeyRange, KvClient, TlsIdentity } from "@sampan/kv/client";
+import type { Entry, FoundKinds, KeyRange, KvClient, TlsIdentity } from "@sampan/kv/client";
 import type { KeyMode } from "@sampan/kv/core";
 import type { Command } from "commander";
 import { CommandFailure } from "../failure.ts";
@@ -179,13 +179,13 @@ export async function identityOf(options: ClusterOptions): Promise<TlsIdentity |
   return { ...authorities, ...own };
 }
 
-/** Runs `body` with the raw API or in a transaction, as the options or the cluster require. */
+/** Runs `body` with the raw API or in a transaction. */
 export async function withKeys<Value>(
   client: KvClient,
-  options: KeyOptions,
+  mode: KeyMode,
   body: (keys: Keys) => Promise<Value>,
 ): Promise<Value> {
-  if ((await keyModeOf(client, options)) === "raw") return await body(client.raw);
+  if (mode === "raw") return await body(client.raw);
   const transaction = await client.begin();
   try {
     const value = await body(transaction);
@@ -198,13 +198,34 @@ export async function withKeys<Value>(
 }
 
 /** Returns the requested mode, or else detects it. Asks for a flag if a TiKV's keys leave a doubt. */
-export async function keyModeOf(client: KvClient, { raw, txn }: KeyOptions): Promise<KeyMode> {
-  if (raw === true && txn === true)
-    throw new CommandFailure("--raw and --txn cannot be used together", 2);
-  if (raw === true || txn === true) return txn === true ? "transactional" : "raw";
+export async function keyModeOf(client: KvClient, options: KeyOptions): Promise<KeyMode> {
+  const given = flaggedMode(options);
+  if (given !== null) return given;
   const found = await client.searchKeyKinds();
-  if (found === null) return await sampanKeyMode(client);
+  return found === null ? await sampanKeyMode(client) : tikvKeyMode(found, null);
+}
+
+/** With API V1, TiKV accepts a write of the other kind of keys, which its clients then cannot read. */
+export async function writeModeOf(client: KvClient, options: KeyOptions): Promise<KeyMode> {
+  const given = flaggedMode(options);
+  if (given === null || options.keyspace !== undefined) return await keyModeOf(client, options);
+  const found = await client.searchKeyKinds();
+  return found === null ? given : tikvKeyMode(found, given);
+}
+
+export function flaggedMode({ raw, txn }: KeyOptions): KeyMode | null {
+  if (raw && txn) throw new CommandFailure("--raw and --txn cannot be used together", 2);
+  if (txn) return "transactional";
+  return raw ? "raw" : null;
+}
+
+/** Returns the given mode unless the keys that were found contradict it, or else their mode. */
+export function tikvKeyMode(found: FoundKinds, given: KeyMode | null): KeyMode {
   const [mode, other] = found.modes;
+  if (given !== null) {
+    if (mode !== undefined && other === undefined && mode !== given) throw wrongKindFlag(mode);
+    return given;
+  }
   if (other !== undefined) throw needsKindFlag("this TiKV holds both");
   if (!found.isComplete) throw needsKindFlag("this TiKV has too many regions to search");
   if (mode === undefined) throw needsKindFlag("this TiKV has no keys that show it");
@@ -232,12 +253,4 @@ export function needsKindFlag(cause: string): CommandFailure {
 export function wrongKindFlag(stored: KeyMode): CommandFailure {
   const flag = stored === "raw" ? "--txn" : "--raw";
   return new CommandFailure(`${flag} does not match the cluster, which holds ${stored} keys`, 2);
-}
-
-/** With API V1, TiKV accepts a write of the other kind of keys, which its clients then cannot read. */
-export async function checkKindFlag(client: KvClient, options: KeyOptions): Promise<void> {
-  if (options.keyspace !== undefined || !(options.raw || options.txn)) return;
-  const given = await keyModeOf(client, options);
-  const [stored, other] = (await client.searchKeyKinds())?.modes ?? [];
-  if (stored !== undefined && other === undefined && stored !== given) throw wrongKindFlag(stored);
 }

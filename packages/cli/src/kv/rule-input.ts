@@ -8,10 +8,11 @@ import { CommandFailure } from "../failure.ts";
 import { numberOf, readSmallFile, rejectUnused } from "../input.ts";
 import type { Terminal } from "../terminal.ts";
 import {
-  checkKindFlag,
+  flaggedMode,
   type KeyOptions,
   keyModeOf,
   needsKindFlag,
+  tikvKeyMode,
   withClient,
   wrongKindFlag,
 } from "./cluster.ts";
@@ -145,14 +146,11 @@ function rangeOf({ end, hex = false, prefix, start }: RuleFlags): KeyRange | nul
 
 /** Never guesses: a rule in the wrong encoding covers other keys, or none. */
 async function modeOf(client: KvClient, flags: RuleFlags): Promise<KeyMode> {
-  const given = flags.raw || flags.txn ? await keyModeOf(client, flags) : null;
+  const given = flaggedMode(flags);
   const kinds = await client.keyKinds();
   if (kinds?.isMixed) return given ?? kinds.mode;
   const found = flags.keyspace === undefined ? await client.searchKeyKinds() : null;
-  if (found !== null) {
-    await checkKindFlag(client, flags);
-    return given ?? (await keyModeOf(client, flags));
-  }
+  if (found !== null) return tikvKeyMode(found, given);
   const stored = flags.keyspace === undefined ? await storedMode(client) : null;
   if (given !== null && stored !== null && given !== stored) throw wrongKindFlag(stored);
   const mode = given ?? stored;

@@ -3,7 +3,7 @@
 import { parseDuration } from "@sampan/env/parse";
 import type { KvClient } from "@sampan/kv/client";
 import { InvalidArgumentError, Option } from "commander";
-import { type KeyOptions, type Keys, withKeys } from "./cluster.ts";
+import { type KeyOptions, type Keys, keyModeOf, withKeys } from "./cluster.ts";
 
 export interface ReadOptions extends KeyOptions {
   /** The staleness bound in milliseconds. */
@@ -25,6 +25,7 @@ export async function withReader<Value>(
   options: ReadOptions,
   body: (keys: Pick<Keys, "get" | "scan">) => Promise<Value>,
 ): Promise<Value> {
-  if (options.stale === undefined) return await withKeys(client, options, body);
+  if (options.stale === undefined)
+    return await withKeys(client, await keyModeOf(client, options), body);
   return await body(await client.staleSnapshot({ maxStalenessMs: options.stale }));
 }

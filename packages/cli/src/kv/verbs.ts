@@ -7,11 +7,11 @@ import { openTable, printJson, printTable } from "../output.ts";
 import type { Terminal } from "../terminal.ts";
 import {
   addKeyOptions,
-  checkKindFlag,
   type KeyOptions,
   keyModeOf,
   withClient,
   withKeys,
+  writeModeOf,
 } from "./cluster.ts";
 import { type ReadOptions, staleOption, withReader } from "./stale.ts";
 import { parseBytes, parseKey, parseValue, showBytes, valueText } from "./text.ts";
@@ -111,17 +111,20 @@ async function put(
 ): Promise<void> {
   const key = parseKey(given.key, options);
   const value = parseValue(given.value, options);
-  await withClient(terminal, options, async (client) => {
-    await checkKindFlag(client, options);
-    await withKeys(client, options, async (keys) => await keys.put(key, value));
-  });
+  await withClient(terminal, options, async (client) =>
+    withKeys(
+      client,
+      await writeModeOf(client, options),
+      async (keys) => await keys.put(key, value),
+    ),
+  );
   if (options.json === true) printJson(terminal, given);
 }
 
 async function remove(terminal: Terminal, text: string, options: KeyOptions): Promise<void> {
   const key = parseKey(text, options);
-  await withClient(terminal, options, (client) =>
-    withKeys(client, options, async (keys) => await keys.delete(key)),
+  await withClient(terminal, options, async (client) =>
+    withKeys(client, await writeModeOf(client, options), async (keys) => await keys.delete(key)),
   );
   if (options.json === true) printJson(terminal, { key: text });
 }
@@ -198,7 +201,7 @@ async function splitRegions(
 ): Promise<void> {
   const keys = texts.map((text) => parseBytes(text, options));
   await withClient(terminal, options, async (client) =>
-    client.regions(await keyModeOf(client, options)).split(keys),
+    client.regions(await writeModeOf(client, options)).split(keys),
   );
   if (options.json === true) printJson(terminal, { keys: texts });
 }
