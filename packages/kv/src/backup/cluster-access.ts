@@ -67,7 +67,7 @@ export async function openClusterAccess(
       apiVersion,
       isTikv,
       txn: { commands, timestamps, background, locks },
-      raw: new RawRequests(env, rawScope, { retryTimeoutMs }),
+      raw: new RawRequests(env, rawScope, { placement, retryTimeoutMs }),
       placement,
       transport,
       retryTimeoutMs,

@@ -52,11 +52,10 @@ async function findTikvKinds(
   mode: KeyMode | undefined,
   signal: AbortSignal,
 ): Promise<Kinds> {
-  const kind = await access.raw.storeKind({ signal });
-  const { modes } =
-    kind.isTikv && kind.hasTtl
-      ? { modes: ["raw"] as const }
-      : await searchStoredRows(access.raw, { isThorough: true, signal });
+  const kind = await access.raw.tikvKind({ signal });
+  const { modes } = kind?.hasTtl
+    ? { modes: ["raw"] as const }
+    : await searchStoredRows(access.raw, { isThorough: true, signal });
   if (modes.length > 1) {
     if (mode !== undefined) return ofMixed(mode, null);
     throw refuse("it holds both kinds of keys; back them up separately, with --txn and with --raw");

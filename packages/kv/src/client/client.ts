@@ -115,7 +115,7 @@ export class KvClient {
     this.#cluster = new Cluster(env, { transport, placement }, parts.replicaRead);
     const cluster = this.#cluster;
     const rawScope = { cluster, space: new KeySpace("raw", keyspace) };
-    this.#rawRequests = new RawRequests(env, rawScope, { retryTimeoutMs });
+    this.#rawRequests = new RawRequests(env, rawScope, { placement, retryTimeoutMs });
     this.raw = new RawClient(this.#rawRequests);
     const commands = new KeyCommands({ cluster, space: new KeySpace("transactional", keyspace) });
     const timestamps = new Timestamps(env, placement, { retryTimeoutMs });
@@ -178,10 +178,8 @@ export class KvClient {
    * if the stores are Sampan's, which refuse the wrong kind themselves.
    */
   async searchKeyKinds(): Promise<FoundKinds | null> {
-    // Only Sampan's PD has a record, and reading it needs no region to be available.
-    if ((await this.keyKinds()) !== null) return null;
-    const kind = await this.#rawRequests.storeKind();
-    if (!kind.isTikv) return null;
+    const kind = await this.#rawRequests.tikvKind();
+    if (kind === null) return null;
     if (kind.apiVersion === "v1") {
       if (kind.hasTtl) return { modes: ["raw"], isComplete: true };
       return await searchStoredRows(this.#rawRequests);

@@ -2,12 +2,13 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { IoError } from "@sampan/env";
 import type { Draft } from "../proto/codec.ts";
 import { type LockInfo, Op } from "../proto/kvrpcpb.ts";
 import { type KvClient, openClient } from "./client.ts";
 import { likeTikv, type TikvStorage } from "./testing/like-tikv.ts";
 import { withSimulatedCluster } from "./testing/simulated-cluster.ts";
-import type { Call, Hooks } from "./testing/transport-hooks.ts";
+import { type Call, type Hooks, withHooks } from "./testing/transport-hooks.ts";
 
 const apiVersions = { V1: "v1", unnamed: "v1", V1ttl: "v1ttl", V2: "v2" } as const;
 
@@ -56,6 +57,42 @@ test("getTtl returns null for a deleted key, for which TiKV returns 0 with API V
   };
   return onTikv("V2", check, { calls: { RawGetKeyTTL } });
 });
+
+test("concurrent calls share one probe, which an abort does not end and a failure does not spoil", () => {
+  let probes = 0;
+  const RawGet = (): Call => async () => {
+    probes += 1;
+    if (probes === 1) throw new IoError("unsupported", "the first probe fails");
+    return { regionError: null, error: "storage: V1ttl, request: V2" };
+  };
+  const check = async ({ raw }: KvClient) => {
+    await assert.rejects(raw.getTtl("k"), /the first probe fails/);
+    const controller = new AbortController();
+    const aborted = raw.getTtl("k", { signal: controller.signal });
+    const others = Promise.all([raw.getTtl("a"), raw.getTtl("b")]);
+    controller.abort();
+    await assert.rejects(aborted, { name: "AbortError" });
+    assert.deepEqual([await others, probes], [[null, null], 2]);
+  };
+  return onTikv("V1ttl", check, { calls: { RawGet } });
+});
+
+test("getTtl on Sampan reads no other key, whose region could be down", () =>
+  withSimulatedCluster({ apiVersion: "v1ttl" }, async (cluster) => {
+    const reads: string[] = [];
+    const RawGet =
+      (call: Call): Call =>
+      (request, options) => {
+        reads.push("RawGet");
+        return call(request, options);
+      };
+    const onRequest = ({ type }: { readonly type: string }) => reads.push(type) > 0;
+    const transport = withHooks(cluster.transport, { onRequest, calls: { RawGet } });
+    const options = { endpoints: ["pd.test:2379"] };
+    const client = await openClient(cluster.world.env, { transport }, options);
+    const ttl = await client.raw.getTtl("k").finally(() => client.close());
+    assert.deepEqual([ttl, reads], [null, []]);
+  }));
 
 test("a keyspace of TiKV is searched for both kinds of keys", () =>
   onTikv("V2", async (client) => {

@@ -7,18 +7,19 @@ import { KeySpace } from "./key-space.ts";
 import { isRefusal } from "./refusals.ts";
 import { Backoffer, type BackofferOptions } from "./routing/backoffer.ts";
 import type { Router } from "./routing/by-region.ts";
-import { KeyCommands } from "./routing/key-commands.ts";
+import type { StoreCall } from "./routing/cluster.ts";
+import type { ResponseOf } from "./routing/commands.ts";
 
-export type StoreKind =
-  /** Sampan's stores refuse what they do not serve, so a client may send them any request. */
-  | { readonly isTikv: false; readonly apiVersion: "v1" | "v2" }
-  | {
-      readonly isTikv: true;
-      /** V1TTL counts as V1. */
-      readonly apiVersion: "v1" | "v2";
-      /** Null if the store does not name its version, as a TiKV from before API V2 does not. */
-      readonly hasTtl: boolean | null;
-    };
+export interface TikvKind {
+  readonly isTikv: true;
+  /** V1TTL counts as V1. */
+  readonly apiVersion: "v1" | "v2";
+  /** Null if the store does not name its version, as a TiKV from before API V2 does not. */
+  readonly hasTtl: boolean | null;
+}
+
+/** Sampan's stores refuse what they do not serve, so a client may send them any request. */
+export type StoreKind = TikvKind | { readonly isTikv: false; readonly apiVersion: "v1" | "v2" };
 
 /** Fails with the `IoError` `unavailable` if no store responds. */
 export async function readStoreKind(
@@ -28,10 +29,17 @@ export async function readStoreKind(
 ): Promise<StoreKind> {
   const backoffer = new Backoffer(env, options);
   const key = apiVersionProbeKey;
+  // The call is unary. A busy TiKV merges batched reads, and answers none if one has the wrong version.
+  const read: StoreCall<ResponseOf<"rawGet">> = (store, context, call) =>
+    store.RawGet({ key, context }, call);
   async function refusalOf(keyspace: "all" | null): Promise<string> {
-    const commands = new KeyCommands({ cluster, space: new KeySpace("raw", keyspace) });
+    const space = new KeySpace("raw", keyspace);
     try {
-      return (await commands.send(key, { type: "rawGet", value: { key } }, backoffer)).error;
+      for (;;) {
+        const region = await cluster.regions.withKey(space.regionKey(key), backoffer);
+        const response = await cluster.call(space, region, read, backoffer);
+        if (response !== null) return response.error;
+      }
     } catch (error) {
       if (errorCode(error) !== "refused" && !isRefusal(error, "unfinished-restore")) throw error;
       return errorMessage(error);

@@ -191,8 +191,8 @@ export class RawClient {
     const ttl = await this.#requests.ttlOf(this.#key(key), "", options);
     if (ttl !== 0n) return ttl === null ? null : Number(ttl);
     // With API V2, TiKV also returns 0 for a deleted key.
-    const { isTikv, apiVersion } = await this.#requests.storeKind(options);
-    return isTikv && apiVersion === "v2" && (await this.get(key, options)) === null ? null : 0;
+    const tikv = await this.#requests.tikvKind(options);
+    return tikv?.apiVersion === "v2" && (await this.get(key, options)) === null ? null : 0;
   }
 
   /** Returns the checksum of all entries in the range, across regions. */

@@ -1,7 +1,9 @@
 // Routes raw requests to the regions of their keys and converts their errors.
 
 import { type Env, IoError } from "@sampan/env";
+import { unlessAborted } from "@sampan/env/async";
 import type { KvPair } from "../../proto/kvrpcpb.ts";
+import { readFacts } from "../key-kinds.ts";
 import type { ByteRange } from "../keys.ts";
 import { Backoffer } from "../routing/backoffer.ts";
 import {
@@ -14,8 +16,9 @@ import {
 } from "../routing/by-region.ts";
 import type { StoreCall } from "../routing/cluster.ts";
 import type { CommandName, RequestOf, ResponseOf } from "../routing/commands.ts";
+import type { Placement } from "../routing/placement.ts";
 import type { KnownRegion } from "../routing/region-cache.ts";
-import { readStoreKind, type StoreKind } from "../store-kind.ts";
+import { readStoreKind, type TikvKind } from "../store-kind.ts";
 
 export interface CallerOptions {
   /**
@@ -32,19 +35,39 @@ export class RawRequests {
   readonly scope: KeyScope;
   readonly #env: Env;
   readonly #retryTimeoutMs: number;
-  #storeKind: StoreKind | null = null;
+  readonly #placement: Placement;
+  #tikvKind: Promise<TikvKind | null> | null = null;
 
-  constructor(env: Env, scope: KeyScope, options: { readonly retryTimeoutMs: number }) {
+  constructor(
+    env: Env,
+    scope: KeyScope,
+    deps: { readonly placement: Placement; readonly retryTimeoutMs: number },
+  ) {
     this.#env = env;
     this.scope = scope;
-    this.#retryTimeoutMs = options.retryTimeoutMs;
+    this.#placement = deps.placement;
+    this.#retryTimeoutMs = deps.retryTimeoutMs;
   }
 
-  /** The result is cached, because a store cannot change its API version. */
-  async storeKind({ signal }: CallerOptions = {}): Promise<StoreKind> {
-    const options = { forMs: this.#retryTimeoutMs, signal };
-    this.#storeKind ??= await readStoreKind(this.#env, this.scope.cluster, options);
-    return this.#storeKind;
+  /**
+   * Returns null if the stores are Sampan's. All callers share one lookup and its result, because a
+   * store cannot change its API version.
+   */
+  tikvKind({ signal }: CallerOptions = {}): Promise<TikvKind | null> {
+    this.#tikvKind ??= this.#readTikvKind().catch((error: unknown) => {
+      this.#tikvKind = null;
+      throw error;
+    });
+    return signal === undefined ? this.#tikvKind : unlessAborted(this.#tikvKind, signal);
+  }
+
+  async #readTikvKind(): Promise<TikvKind | null> {
+    const retryTimeoutMs = this.#retryTimeoutMs;
+    // PD is asked first, because the probe of a store needs the region of its key to be available.
+    const facts = await readFacts(this.#env, { placement: this.#placement, retryTimeoutMs });
+    if (facts !== null) return null;
+    const kind = await readStoreKind(this.#env, this.scope.cluster, { forMs: retryTimeoutMs });
+    return kind.isTikv ? kind : null;
   }
 
   /**
@@ -52,12 +75,12 @@ export class RawRequests {
    * No other code may send RawGetKeyTTL, because a TiKV without TTL exits when it receives one.
    */
   async ttlOf(key: Uint8Array, cf: string, options: CallerOptions): Promise<bigint | null> {
-    const kind = await this.storeKind(options);
-    if (kind.isTikv && kind.hasTtl === null) {
+    const kind = await this.tikvKind(options);
+    if (kind?.hasTtl === null) {
       const cause = "it is too old to report whether keys can expire, and may exit if asked";
       throw new IoError("unsupported", `cannot read expiry times from this TiKV: ${cause}`);
     }
-    if (kind.isTikv && !kind.hasTtl) {
+    if (kind?.hasTtl === false) {
       throw new IoError("refused", "cannot read a TTL: this TiKV runs without storage.enable-ttl");
     }
     const { notFound, ttl } = await this.call(key, options, (store, context, call) =>

@@ -39,7 +39,7 @@ export class ScanSizer {
     if (!Number.isInteger(limit) || limit < 1) {
       throw new StoreError(
         "limit",
-        `a scan's page must have 1 to ${entriesMax} entries, not ${wanted}`,
+        `a scan's page must have a whole number of entries above 0, not ${wanted}`,
       );
     }
     return keysOnly ? limit : Math.min(limit, this.#entries);
