@@ -11,7 +11,7 @@ export type Read = (reader: WireReader, end: number) => unknown;
 export type Pass = (reader: WireReader, tag: number, end: number) => void;
 export type Write = (writer: WireWriter, value: unknown) => void;
 
-const varintType = 0;
+export const varintType = 0;
 const fixed64Type = 1;
 /** The wire type of length-delimited fields. */
 const lengthType = 2;

@@ -70,8 +70,13 @@ test("a strict message refuses an unknown field, and a known one of another wire
   assert.equal(refusalOf(Open, "48 01"), null);
   const text = (number: number) =>
     `Sampan does not support the unknown field ${number} of test.Strict`;
-  assert.equal(refusalOf(Strict, "48 00"), text(9));
+  assert.equal(refusalOf(Strict, "48 01"), text(9));
+  assert.equal(refusalOf(Strict, "4a 00"), text(9));
   assert.equal(refusalOf(Strict, "0a 01 61"), text(1));
+});
+
+test("a strict message accepts an unknown varint of 0, which Go writes for an unset field", () => {
+  assert.deepEqual(read(Strict, hex("48 00 08 05")), { count: 5, label: false });
 });
 
 test("a list of numbers is read packed, one by one, and mixed", () => {

@@ -12,6 +12,7 @@ import {
   compileWrite,
   type Pass,
   type Read,
+  varintType,
   type Write,
 } from "./field-code.ts";
 import { WireReader } from "./reader.ts";
@@ -128,6 +129,7 @@ function passOf(name: string, { fields, isStrict }: Definition): Pass | null {
     else skipped[number] = true;
   }
   if (!isStrict && refused.size === 0) return null;
+  const declared = new Set(Object.values(fields).map(({ number }) => number));
   return (reader, tag, end) => {
     const number = tag >>> 3;
     const field = skipped[number] === true ? null : refused.get(number);
@@ -136,8 +138,11 @@ function passOf(name: string, { fields, isStrict }: Definition): Pass | null {
         reader.refusal ??= `Sampan does not support the field ${field} of ${name}`;
       return;
     }
-    reader.skip(tag, end);
-    if (field === undefined && isStrict)
+    if (field === null || !isStrict) return reader.skip(tag, end);
+    // Go's gogoproto writes a non-nullable number or flag even if it is unset. An empty message, in
+    // contrast, can select a member of a oneof.
+    const isUnset = !reader.skipIsSet(tag, end) && (tag & 7) === varintType;
+    if (!isUnset || declared.has(number))
       reader.refusal ??= `Sampan does not support the unknown field ${number} of ${name}`;
   };
 }
