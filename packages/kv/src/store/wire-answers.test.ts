@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { writtenKeyBytesMax } from "../core/index.ts";
+import { restoreSource, writtenKeyBytesMax } from "../core/index.ts";
 import type { Draft } from "../proto/codec.ts";
 import { Op } from "../proto/kvrpcpb.ts";
 import {
@@ -91,6 +91,28 @@ test("MvccGetByStartTs finds a transaction by its lock or by its record", () =>
     const find = async (startTs: bigint) =>
       String((await call(store, "MvccGetByStartTs", { context, startTs })).key);
     assert.deepEqual([await find(10n), await find(20n), await find(21n)], ["a", "b", ""]);
+  }));
+
+test("with API V2, a stored key outside the keyspaces can be deleted, and the raw key stays", () =>
+  withStore({ apiVersion: "v2" }, async ({ store, regions }) => {
+    const context = contextOf(regions()[0] ?? assert.fail(), "v2");
+    const key = Buffer.from("r\0\0\0key");
+    await call(store, "RawPut", { context, key, value: Buffer.from("raw") });
+    const prewrite = async (op: number, startVersion: bigint, requestSource = "") => {
+      const mutations = [{ op, key, value: Buffer.from(op === Op.put ? "old" : "") }];
+      const request = { context: { ...context, requestSource }, mutations, primaryLock: key };
+      assert.deepEqual((await call(store, "KvPrewrite", { ...request, startVersion })).errors, []);
+      return { context, keys: [key], startVersion };
+    };
+    const read = async () =>
+      `${(await call(store, "KvGet", { context, key, version: 40n })).value}`;
+    const stored = await prewrite(Op.put, 10n, restoreSource);
+    await call(store, "KvCommit", { ...stored, commitVersion: 11n });
+    await call(store, "KvBatchRollback", await prewrite(Op.del, 20n));
+    assert.equal(await read(), "old");
+    await call(store, "KvCommit", { ...(await prewrite(Op.del, 30n)), commitVersion: 31n });
+    assert.equal(await read(), "");
+    assert.equal(`${(await call(store, "RawGet", { context, key })).value}`, "raw");
   }));
 
 test("with API V2, a transactional write is refused unless its keys are in a keyspace", () =>

@@ -1,5 +1,6 @@
 // In API V2, a transactional key begins with x. A transactional write to another key could add rows
 // among the raw ones, or delete those. Release 0.6.0 stored such keys, so reads and restores allow them.
+// So does the prewrite of a deletion, which writes nothing to the column family of the raw rows.
 
 import { restoreSource } from "../../core/index.ts";
 import { APIVersion, type Context } from "../../proto/kvrpcpb.ts";

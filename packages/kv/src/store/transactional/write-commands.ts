@@ -13,7 +13,8 @@ import type { TxnCommand } from "./txn-scheduler.ts";
 export const prewrite: TxnCommand<"prewrite"> = async (scheduler, request) => {
   const { context, mutations } = request;
   const keys = mutations.map(({ key }) => key);
-  const abort = foreignKeyError(context, keys) ?? checkKeySizes(request);
+  const kept = mutations.filter(({ op }) => op !== Op.del).map(({ key }) => key);
+  const abort = foreignKeyError(context, kept) ?? checkKeySizes(request);
   if (abort !== null) return { errors: [{ abort }] };
   const isComputed = request.useAsyncCommit || request.tryOnePc;
   if (isComputed && scheduler.newestRead === null) await scheduler.syncMaxTs();
