@@ -185,16 +185,11 @@ test("the HTTP API lists the services that hold GC back, and deletes one", () =>
     assert.doesNotMatch((await ask("GET")).body, /backup/);
   }));
 
-test("the client of one keyspace cannot advance the safe points that all share", async () => {
+test("the client of one keyspace advances the safe points that all share", async () => {
   await withPd(async (world) => {
-    const all = { keyspaceScope: { keyspaceId: 0xffff_ffff }, target: 100n };
-    const one = { keyspaceScope: { keyspaceId: 0 }, target: 100n };
-    const txn = await world.ask(AdvanceTxnSafePoint, one);
-    assert.match(txn.header?.error?.message ?? "", /omit keyspace_scope/);
-    assert.deepEqual(await points(world), [0n, 0n]);
-    await world.ask(AdvanceTxnSafePoint, all);
-    const gc = await world.ask(AdvanceGCSafePoint, one);
-    assert.match(gc.header?.error?.message ?? "", /omit keyspace_scope/);
-    assert.deepEqual(await points(world), [100n, 0n]);
+    const request = { keyspaceScope: { keyspaceId: 0 }, target: 100n };
+    await world.ask(AdvanceTxnSafePoint, request);
+    await world.ask(AdvanceGCSafePoint, request);
+    assert.deepEqual(await points(world), [100n, 100n]);
   });
 });

@@ -7,14 +7,10 @@ import type { Handlers } from "../../rpc/handlers.ts";
 import type { ClusterTime } from "../../timestamps/cluster-time.ts";
 import type { Barrier } from "../gc/barriers.ts";
 import type { SafePoints } from "../gc/safe-points.ts";
-import { isKeyspaceId } from "../keyspaces.ts";
 import type { Headers } from "./header.ts";
 
 /** The null keyspace ID. All keyspaces are garbage-collected together. */
 const noKeyspace = 0xffff_ffff;
-/** A keyspace's client has resolved only its own locks, and knows only its own readers. */
-const oneSafePoint =
-  "cannot advance the safe point of one keyspace, because all share one: omit keyspace_scope";
 /** The service ID of the GC worker itself in the legacy service safe point API. */
 export const collectorId = "gc_worker";
 /** The TTL that clients send for "never expires". */
@@ -44,16 +40,14 @@ export function gcHandlers({ headers, safePoints, time }: GcDeps) {
       gcStates: [state(request.excludeGcBarriers)],
     })),
 
-    AdvanceTxnSafePoint: headers.checked(async ({ keyspaceScope, target }) => {
-      if (isKeyspaceId(keyspaceScope?.keyspaceId)) return refused(oneSafePoint);
+    AdvanceTxnSafePoint: headers.checked(async ({ target }) => {
       const { before, after, blocker } = await safePoints.advanceTxn(target, time.passedMs());
       if (target < before)
         return refused(`cannot move the txn safe point from ${before} to ${target}`);
       const blockerDescription = blocker === null ? "" : `barrier ${blocker.id}`;
       return { oldTxnSafePoint: before, newTxnSafePoint: after, blockerDescription };
     }),
-    AdvanceGCSafePoint: headers.checked(async ({ keyspaceScope, target }) => {
-      if (isKeyspaceId(keyspaceScope?.keyspaceId)) return refused(oneSafePoint);
+    AdvanceGCSafePoint: headers.checked(async ({ target }) => {
       const { before, after } = await safePoints.advanceGc(target);
       if (after !== target)
         return refused(`cannot move the gc safe point from ${after} to ${target}`);

@@ -64,6 +64,9 @@ export const GlobalGCBarriersInfo = message<GlobalGCBarriersInfo>(
 
 const sharedState = "All keyspaces share one state, like those with unified GC in TiKV's PD.";
 
+const sharedSafePoints =
+  "All keyspaces share the safe points. Barriers and the locks of every keyspace hold back GC.";
+
 const noGlobalBarriers = "There are no global barriers.";
 
 const getGCStateRequest = {
@@ -115,7 +118,7 @@ export const GetAllKeyspacesGCStatesResponse = message<GetAllKeyspacesGCStatesRe
 
 const advanceTxnSafePointRequest = {
   header: one(1, RequestHeader),
-  keyspaceScope: one(2, KeyspaceScope),
+  keyspaceScope: harmless(one(2, KeyspaceScope), sharedSafePoints),
   target: uint64(3),
 };
 export interface AdvanceTxnSafePointRequest extends Values<typeof advanceTxnSafePointRequest> {}
@@ -138,7 +141,7 @@ export const AdvanceTxnSafePointResponse = message<AdvanceTxnSafePointResponse>(
 
 const advanceGCSafePointRequest = {
   header: one(1, RequestHeader),
-  keyspaceScope: one(2, KeyspaceScope),
+  keyspaceScope: harmless(one(2, KeyspaceScope), sharedSafePoints),
   target: uint64(3),
 };
 export interface AdvanceGCSafePointRequest extends Values<typeof advanceGCSafePointRequest> {}
