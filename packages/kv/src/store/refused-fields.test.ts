@@ -65,7 +65,10 @@ test("a unary call has the refusal in its response, if that has a place for an e
   assert.deepEqual(refusedCall("KvGet", "why"), { error: { abort: "why" } });
   assert.deepEqual(refusedCall("RawCompareAndSwap", "why"), { error: "why" });
   assert.deepEqual(refusedCall("Coprocessor", "why"), { otherError: "why" });
-  assert.equal(refusedCall("RawScan", "why"), null);
+  const regionError = { message: "why", raftEntryTooLarge: { regionId: 0n } };
+  for (const method of ["RawBatchGet", "RawScan", "RawBatchScan"] as const)
+    assert.deepEqual(refusedCall(method, "why"), { regionError });
+  assert.equal(refusedCall("SplitRegion", "why"), null);
 });
 
 test("a request for another cluster is rejected", async () => {

@@ -23,15 +23,21 @@ const withErrorText: ReadonlySet<MethodName | null> = new Set<MethodName>([
   "MvccGetByStartTs",
 ]);
 
+const withPairs: ReadonlySet<MethodName | null> = new Set<MethodName>([
+  "RawBatchGet",
+  "RawScan",
+  "RawBatchScan",
+]);
+
 /** Returns the response to a unary call, or null if the call must fail instead. */
 export function refusedCall(method: MethodName | null, reason: string): object | null {
   if (withErrorText.has(method)) return { error: reason };
+  if (withPairs.has(method)) return refusePairs({ context: null }, reason);
   const checks = Object.values(commandTable).find((each) => each.method === method);
   return checks?.reject?.(reason) ?? null;
 }
 
-/** Returns the response to a command in a BatchCommands frame. */
-export function refusedCommand({ type, value }: CommandRequest, reason: string): object {
-  const context = "context" in value ? value.context : null;
-  return refusedCall(commandTable[type].method, reason) ?? refusePairs({ context }, reason);
+/** Returns the response to a command in a BatchCommands frame, which cannot fail by itself. */
+export function refusedCommand({ type }: CommandRequest, reason: string): object {
+  return refusedCall(commandTable[type].method, reason) ?? refusePairs({ context: null }, reason);
 }
