@@ -8,7 +8,6 @@ import {
   many,
   member,
   one,
-  refused,
   string,
   uint32,
   uint64,
@@ -19,7 +18,7 @@ import { RequestHeader, ResponseHeader } from "./header.ts";
 
 const keyspaceScope = {
   keyspaceId: member(uint32(1)),
-  keyspaceIdentity: refused(2),
+  keyspaceIdentity: harmless(2, "All keyspaces share the safe points."),
 };
 export interface KeyspaceScope extends Values<typeof keyspaceScope> {}
 export const KeyspaceScope = strictMessage<KeyspaceScope>("pdpb.KeyspaceScope", keyspaceScope);
