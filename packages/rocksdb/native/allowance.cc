@@ -13,8 +13,7 @@ constexpr size_t kAllowedBytes = 64 * 1024;
 // What a memtable needs for an entry besides its key and value, generously.
 constexpr size_t kMemtableEntryBytes = 64;
 // A memtable grows by whole blocks, wastes some of each, and counts as full within one of its limit.
-// The entries' insertion hints may take twice as much as the entries.
-constexpr uint64_t kMemtableRoomBytes = 4 * kAllowedBytes + 2 * kArenaBlockBytes;
+constexpr uint64_t kMemtableRoomBytes = 2 * kAllowedBytes + 2 * kArenaBlockBytes;
 // Near its limit, the WAL is measured again after this share of the limit has been written.
 constexpr uint64_t kWalMeasuresPerLimit = 256;
 

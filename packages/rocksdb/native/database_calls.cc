@@ -139,7 +139,6 @@ OpenOptions ReadOpenOptions(napi_env env, napi_value object) {
     family.compression = static_cast<int>(fields.Number("compression"));
     family.level0_files = static_cast<int>(fields.Number("level0Files"));
     family.has_versions = fields.Number("hasVersions") != 0;
-    family.insert_hint_bytes = static_cast<int>(fields.Number("insertHintBytes"));
   }
   options.create_if_missing = reader.Number("createIfMissing") != 0;
   options.buffer_wal = reader.Number("bufferWal") != 0;

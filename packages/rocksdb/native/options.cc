@@ -69,19 +69,14 @@ void SetDurability(rocksdb_options_t* options) {
   rocksdb_options_set_recycle_log_file_num(options, 0);
 }
 
-// Sets an option for which the C API has no setter.
-void SetByName(rocksdb_options_t* rocks, const std::string& setting) {
-  char* message = nullptr;
-  rocksdb_options_t* base = rocksdb_options_create_copy(rocks);
-  rocksdb_get_options_from_string(base, setting.c_str(), rocks, &message);
-  rocksdb_options_destroy(base);
-  rocksdb_free(message);
-}
-
 // Keeps unsynced writes in the WAL's buffer until the commit thread writes it; see allowance.h.
 void BufferWal(rocksdb_options_t* rocks) {
-  // Any write might otherwise have to preallocate the WAL file.
-  SetByName(rocks, "allow_fallocate=false");
+  // Any write might otherwise have to preallocate the WAL file. The C API has no setter for this.
+  char* message = nullptr;
+  rocksdb_options_t* base = rocksdb_options_create_copy(rocks);
+  rocksdb_get_options_from_string(base, "allow_fallocate=false", rocks, &message);
+  rocksdb_options_destroy(base);
+  rocksdb_free(message);
   rocksdb_options_set_manual_wal_flush(rocks, 1);
 }
 
@@ -120,10 +115,6 @@ rocksdb_options_t* CreateDatabaseOptions(const OpenOptions& options) {
 rocksdb_options_t* CreateFamilyOptions(const OpenOptions& options, const FamilyOptions& family,
                                        rocksdb_cache_t* block_cache) {
   rocksdb_options_t* rocks = rocksdb_options_create();
-  if (family.insert_hint_bytes > 0) {
-    SetByName(rocks, "memtable_insert_with_hint_prefix_extractor=fixed:" +
-                         std::to_string(family.insert_hint_bytes));
-  }
   rocksdb_options_set_compression(rocks, family.compression);
   rocksdb_options_set_write_buffer_size(rocks, family.write_buffer_bytes);
   rocksdb_options_set_arena_block_size(rocks,

@@ -21,7 +21,6 @@ struct FamilyOptions {
   int level0_files = 0;
   // Whether Bloom filters hold the prefixes of key_prefix.h instead of whole keys.
   bool has_versions = false;
-  int insert_hint_bytes = 0;
 };
 
 struct OpenOptions {

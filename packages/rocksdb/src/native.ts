@@ -15,7 +15,6 @@ export interface NativeFamily {
   readonly compression: number;
   readonly level0Files: number;
   readonly hasVersions: 0 | 1;
-  readonly insertHintBytes: number;
 }
 
 export interface NativeOptions {

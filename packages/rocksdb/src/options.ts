@@ -27,11 +27,6 @@ export interface FamilyOptions {
    * `first` can use them within one key's versions. Keys of another shape are then not filtered.
    */
   readonly hasVersions?: boolean;
-  /**
-   * Makes a memtable remember the last insertion for each key prefix of this length, which costs about
-   * 250 bytes. An insertion next to it then needs no search. 0 disables this.
-   */
-  readonly insertHintBytes?: number;
 }
 
 export interface OpenOptions extends FamilyOptions {
@@ -86,7 +81,6 @@ const defaults = {
   writeBufferBytes: 16 * MiB,
   level0Files: 4,
   hasVersions: false,
-  insertHintBytes: 0,
   bufferWal: false,
   fileBytes: 64 * MiB,
   walBytesMax: 64 * MiB,
@@ -105,7 +99,6 @@ const limits = {
   blockBytes: [KiB, 16 * MiB],
   writeBufferBytes: [64 * KiB, 4096 * MiB],
   level0Files: [1, 16],
-  insertHintBytes: [0, 64],
   fileBytes: [64 * KiB, 4096 * MiB],
   walBytesMax: [64 * KiB, 2 ** 40],
   writeQueueBytesMax: [64 * KiB, 2 ** 32],
@@ -145,7 +138,6 @@ export function nativeOptions(options: OpenOptions): NativeOptions {
       compression: compressions[own.compression],
       level0Files: own.level0Files,
       hasVersions: own.hasVersions ? 1 : 0,
-      insertHintBytes: own.insertHintBytes,
     };
   };
   if (!Object.hasOwn(logLevels, chosen.logLevel)) {

@@ -73,8 +73,6 @@ const memtableBytesDefault = 64 * MiB;
 const readThreads = 4;
 const lockBufferBytesMax = 8 * MiB;
 const raftLogOptions = { groupsWrites: false, bloomBits: 0 } as const;
-/** The part of a Raft record's key that names its group and kind (multiraft/group-records.ts). */
-const raftPrefixBytes = 11;
 
 /** Scales files and memtables down so that a compaction and a flush fit in the spare space. */
 function sizesFor({
@@ -104,8 +102,6 @@ function familyOptionsFor(writeBufferBytes: number): NonNullable<OpenOptions["fa
       compression: "none",
       level0Files: 1,
     },
-    // Each group appends to its log, and overwrites its hard state and its apply state.
-    raft: { insertHintBytes: raftPrefixBytes },
   };
 }
 
