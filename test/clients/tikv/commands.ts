@@ -43,8 +43,12 @@ async function checkKeyCommands(source: Source, mode: KeyMode): Promise<void> {
   await source.refuses(/not found/, "get", "hello", ...kind);
   await kv("region", "split", "g", keyOf(500));
   const regions: { start: string }[] = JSON.parse(await kv("region", "list", "--json"));
+  // Even with API V1, PD also splits at the bounds of the default keyspace.
   assert.deepEqual(
-    regions.slice(-2).map(({ start }) => start),
+    regions
+      .map(({ start }) => start)
+      .filter((start) => !/^[rx]/.test(start))
+      .slice(-2),
     [keyOf(2_500), "g"],
   );
 }

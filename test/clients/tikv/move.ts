@@ -44,9 +44,10 @@ export function moveChecks(source: Source): Check[] {
 async function startTarget({ apiVersion, atEnd, folder }: Source): Promise<string> {
   const pd = await freeAddress(3);
   const data = join(folder, "sampan");
-  const args = ["kv", "cluster", "up", "--data", data, "--api-version", apiVersion];
+  const args = ["kv", "cluster", "up", "--data", data];
   const ports = ["--pd-listen", pd, "--store-port", `${await freePort(3)}`];
-  const how = { environment: {}, logFile: `${data}.log`, sign: "The cluster is ready." };
+  const environment = { SAMPAN_API_VERSION: apiVersion };
+  const how = { environment, logFile: `${data}.log`, sign: "The cluster is ready." };
   await start([...args, ...ports], how, { atEnd });
   return pd;
 }
