@@ -59,6 +59,13 @@ scenario("expiry times are backed up from a TiKV with TTL", async ({ env, start 
   assert.ok(((await (await target.connect()).raw.getTtl("k")) ?? 0) > 0);
 });
 
+scenario("an API V2 TiKV is scanned with bounds that it accepts", async ({ env, start }) => {
+  const [source, target] = [await start("v2"), await start("v2")];
+  await put(await source.connect("DEFAULT"), { k: "v" });
+  await target.restore((await backUp(env, source, "V2")).destination);
+  assert.deepEqual(await dump(await target.connect("DEFAULT")), { k: "v" });
+});
+
 scenario("a TiKV's transactional keys are never taken for raw ones", async ({ env, start }) => {
   const [plain, target] = [await start(), await start()];
   const pairs = { a: long, b: "short" };

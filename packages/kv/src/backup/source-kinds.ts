@@ -89,11 +89,6 @@ export async function hasTidbKeysInV2(
   if (!access.isTikv || access.apiVersion !== "v2") return false;
   const { cluster } = access.txn.commands.scope;
   const commands = new KeyCommands({ cluster, space: new KeySpace("transactional", null) });
-  const range = { start: Buffer.from("m"), end: Buffer.from("n") };
-  return await hasTransactionalRows(
-    env,
-    { ...access, txn: { ...access.txn, commands } },
-    signal,
-    range,
-  );
+  const ofTidb = { ...access, txn: { ...access.txn, commands } };
+  return await hasTransactionalRows(env, ofTidb, signal, Buffer.from("m"));
 }

@@ -6,7 +6,7 @@ import type { WireRange } from "../client/key-space.ts";
 import { keyAfter } from "../client/keys.ts";
 import { Committer } from "../client/txn/committer.ts";
 import { SnapshotReader } from "../client/txn/snapshot-reader.ts";
-import { type Timestamp, timestampMax } from "../core/index.ts";
+import { type Timestamp, timestampMax, writtenKeyBytesMax } from "../core/index.ts";
 import { Op } from "../proto/kvrpcpb.ts";
 import type { ClusterAccess } from "./cluster-access.ts";
 import { pageRowsMax, type Row } from "./records.ts";
@@ -24,7 +24,8 @@ export async function* readTransactionalRows(
 ): AsyncGenerator<Row[]> {
   const { cluster, space } = txn.commands.scope;
   const reader = new SnapshotReader(env, txn, readTs);
-  for (let range: WireRange = { start: start ?? space.all.start, end: space.all.end }; ; ) {
+  const { end } = withPrefix(space.all.start);
+  for (let range: WireRange = { start: start ?? space.all.start, end }; ; ) {
     const limit = cluster.scans.limit(pageRowsMax, false);
     const scan = { range, limit, reverse: false, keysOnly: false };
     const entries = await reader.scan(scan, { forMs: retryTimeoutMs, signal });
@@ -40,11 +41,17 @@ export async function hasTransactionalRows(
   env: Env,
   { txn, retryTimeoutMs }: ClusterAccess,
   signal: AbortSignal,
-  range: WireRange = txn.commands.scope.space.all,
+  prefix: Uint8Array = txn.commands.scope.space.all.start,
 ): Promise<boolean> {
   const reader = new SnapshotReader(env, txn, await txn.timestamps.next());
-  const scan = { range, limit: 1, reverse: false, keysOnly: true };
+  const scan = { range: withPrefix(prefix), limit: 1, reverse: false, keysOnly: true };
   return (await reader.scan(scan, { forMs: retryTimeoutMs, signal })).length > 0;
+}
+
+/** With API V2, TiKV refuses a transactional scan unless both bounds begin with the same byte. */
+function withPrefix(prefix: Uint8Array): WireRange {
+  if (prefix.length === 0) return { start: prefix, end: null };
+  return { start: prefix, end: Buffer.concat([prefix, Buffer.alloc(writtenKeyBytesMax, 0xff)]) };
 }
 
 /** Writes the rows in one transaction. */

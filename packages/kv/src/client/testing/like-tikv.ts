@@ -11,7 +11,7 @@ export type TikvStorage = "V1" | "V1ttl" | "V2" | "unnamed";
 
 export interface LikeTikv {
   readonly transport: Transport;
-  /** The names of the requests that would have stopped a TiKV. */
+  /** The names of the requests that would have stopped a TiKV, or that only TiKV refuses. */
   readonly fatal: readonly string[];
 }
 
@@ -39,9 +39,19 @@ export function likeTikv(real: Transport, storage: TikvStorage, hooks: Hooks = {
   const transport = withHooks(real, {
     onRequest(request) {
       if (isFatal(request)) fatal.push(request.type);
+      if (storage === "V2" && request.type === "scan") {
+        const { startKey, endKey } = request.value;
+        if (startKey[0] !== endKey[0]) fatal.push("a scan across key modes");
+      }
       return true;
     },
-    replace: (response) => hooks.replace?.(response) ?? null,
+    replace(response) {
+      // With API V2, TiKV still serves V1 scans of TiDB's keys.
+      const isOfTidb =
+        response.type === "scan" && response.value.error?.abort.includes("API version");
+      if (storage === "V2" && isOfTidb) return { type: "scan", value: {} };
+      return hooks.replace?.(response) ?? null;
+    },
     calls: {
       RawGet,
       RawGetKeyTTL,
