@@ -120,7 +120,7 @@ function waitMsLeft(call: LockCall): number {
 }
 
 async function afterWait(call: LockCall, key: Key, end: WaitEnd): Promise<Response> {
-  if (end.type === "deadlock") return { errors: [deadlockError(end.chain)] };
+  if (end.type === "deadlock") return failure(call.request, deadlockError(end.chain));
   if (end.type === "over") {
     // client-go does not check the status of a holder that is new. Zero means unknown.
     const durationToLastUpdateMs = end.heldMs === null ? 0n : BigInt(Math.floor(end.heldMs) + 1);

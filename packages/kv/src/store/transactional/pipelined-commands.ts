@@ -78,13 +78,13 @@ function rejected(errors: readonly Draft<KeyError>[]): FlushDecision {
   return { modifies: [], errors };
 }
 
-/** Returns the keys that the transaction has changed. A deleted key has an empty value. */
+/** Returns the keys that the transaction has changed, in order. A deleted key has an empty value. */
 export const bufferBatchGet: TxnCommand<"bufferBatchGet"> = async (scheduler, request, call) => {
   const { engine, limits, locks, regions } = scheduler;
   const { context, keys, version } = request;
   const regionError = regions.check(context, "transactional", keys);
   if (regionError !== null) return { regionError };
-  const candidates = keys.filter((key) => locks.mayHave(dataKey(key)));
+  const candidates = keys.filter((key) => locks.mayHave(dataKey(key))).sort(Buffer.compare);
   const snapshot = engine.snapshot();
   try {
     const pairs: Draft<KvPair>[] = [];
