@@ -29,7 +29,8 @@ export async function compare(session: Session, script: Script): Promise<Compari
     await session.perform(tikv.action, tikv.request);
     const sampan = steps[index]?.response ?? {};
     for (const difference of differences(tikv, sampan, script.prefix)) {
-      const facts = { ...tikv, tikv: tikv.response, sampan, script, index };
+      const [before, next] = [script.steps.slice(0, index), script.steps[index + 1]];
+      const facts = { request: tikv.request, tikv: tikv.response, sampan, before, next };
       const entry = intended.find(
         ({ pattern, when }) => pattern.test(difference.text) && (when?.(facts) ?? true),
       );

@@ -43,6 +43,7 @@ test("the store responds as the recorded TiKV did, except where it is meant to d
   const results: Comparison[] = [];
   for (const kind of kinds) {
     const scripts = recording.filter((script) => script.kind === kind.name);
+    assert.notEqual(scripts.length, 0, `the recording has no sequence of the kind ${kind.name}`);
     const run = withNodes(async (start) =>
       replay(await Store.open(await start(kind.space.api), kind.space), kind, scripts),
     );

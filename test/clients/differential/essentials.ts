@@ -25,10 +25,14 @@ export function essentials(response: Fields): Fields {
 }
 
 /** Names the errors of a reduced response, or returns "ok". */
-export function outcomeOf({ status, regionError, error, errors = [] }: Fields): string {
+export function outcomeOf(response: Fields): string {
+  const { status, regionError, error, errors = [], kvs, pairs } = response;
   if (status !== undefined) return `status:${status}`;
   if (regionError !== undefined) return `region:${regionError}`;
-  const names = [error ?? [], errors].flat().map((each) => {
+  // A raw read of several keys has no field for an error, so TiKV puts it in place of the first pair.
+  const [first] = [kvs ?? pairs].flat();
+  const inPair = isMessage(first) && isMessage(first["error"]) ? first["error"] : {};
+  const names = [error ?? ("abort" in inPair ? inPair : []), errors].flat().map((each) => {
     if (!isMessage(each)) return "error";
     const { abort, retryable, ...others } = each;
     return Object.keys(others).join("+") || `abort:${abort ?? retryable}`;

@@ -54,11 +54,11 @@ export async function record(results: readonly Comparison[]): Promise<number> {
 function outcomesOf({ kind, steps }: Script): string[] {
   // Transactions work alike in both API versions, so one success of each action covers API V2.
   const isV2 = /^v2-(?!raw|regions)/.test(kind);
-  const group = /raw|regions|gc/.test(kind) ? kind : "";
+  const group = /raw|regions|gc|queues/.test(kind) ? kind : "";
   return steps.map(({ action, response }) => {
     const fields = `${Object.keys(response)} ${response["action"]}`;
     return isV2
-      ? `v2 ${action}`
+      ? `${kind} ${action}`
       : `${group} ${action} ${outcomeOf(response)} ${group ? "" : fields}`;
   });
 }

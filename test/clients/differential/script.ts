@@ -33,6 +33,7 @@ export type Request = Routed & { readonly ms?: number } & Draft<
       kvrpcpb.CheckTxnStatusRequest &
       kvrpcpb.FlushRequest &
       kvrpcpb.ScanRequest &
+      kvrpcpb.ScanLockRequest &
       kvrpcpb.RawBatchPutRequest &
       kvrpcpb.RawBatchScanRequest &
       kvrpcpb.RawCASRequest
@@ -103,7 +104,8 @@ export function withoutDefaults<Value>(message: Value): Value {
   const copy: Record<string, unknown> = {};
   for (const [name, value] of Object.entries(message)) {
     const isEmpty = (Array.isArray(value) || value instanceof Uint8Array) && value.length === 0;
-    if (value && !isEmpty) copy[name] = withoutDefaults(value);
+    // API V1 is 0, and overrides the version that the store's context has.
+    if ((value && !isEmpty) || name === "apiVersion") copy[name] = withoutDefaults(value);
   }
   return copy as Value;
 }

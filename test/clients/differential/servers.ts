@@ -16,6 +16,10 @@ const tikvSettings = [
   "gc.ratio-threshold = 0.9",
   // By default, TiKV refuses some timestamps that are ahead of PD's time, unless TiDB sends them.
   'storage.max-ts.action-on-invalid-update = "log"',
+  // By default, a pessimistic lock is acknowledged early and kept in memory, where ResolveLock without
+  // keys misses it, and ScanLock shows an older copy from the disk instead.
+  "pessimistic-txn.pipelined = false",
+  "pessimistic-txn.in-memory = false",
   // A split for load would move the boundaries that the scripts rely on.
   "split.qps-threshold = 1000000",
   "split.region-cpu-overload-threshold-ratio = 0.0",

@@ -13,7 +13,6 @@ import {
   type KeyMode,
   keyCoding,
   type Timestamp,
-  timestampMax,
 } from "@sampan/kv/core";
 import { type Draft, type errorpb, kvrpcpb, pdpb, tikvpb } from "@sampan/kv/proto";
 import { type MethodName, type RequestOf, type ResponseOf, span } from "./script.ts";
@@ -169,19 +168,6 @@ export class Store {
       );
       if (error || regionError)
         throw new Error(`cannot delete keys: ${error || regionError?.message}`);
-      if (isRaw) continue;
-      // TiKV's deletion leaves the locks that are in memory.
-      const { locks } = await this.call("KvScanLock", { ...range, maxVersion: timestampMax });
-      await Promise.all(
-        locks.map(({ key, lockVersion: startVersion }) =>
-          this.call("KVPessimisticRollback", {
-            at: range.at,
-            keys: [key],
-            startVersion,
-            forUpdateTs: timestampMax,
-          }),
-        ),
-      );
     }
   }
 

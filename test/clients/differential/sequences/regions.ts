@@ -39,7 +39,7 @@ export async function regions(sequence: Sequence): Promise<void> {
     const forward = { startKey: low, endKey: high };
     const scanned = chance(0.4) ? { startKey: high, endKey: low, reverse: true } : forward;
     const version = isRaw ? 0n : sequence.tick();
-    const [method, request] = pick<readonly [Action, Request & { maxVersion?: bigint }]>(
+    const [method, request] = pick<readonly [Action, Request]>(
       isRaw
         ? [
             ["RawDeleteRange", forward],

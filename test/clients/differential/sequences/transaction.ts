@@ -214,9 +214,13 @@ export class Transaction {
       generation: ++this.#generation,
       ...this.#settings,
     });
-    if (!this.#noteWritten(keys, response)) return;
-    if (chance(0.4))
-      await session.send("KvBufferBatchGet", { keys: some(this.keys), version: startTs });
+    const isWritten = this.#noteWritten(keys, response);
+    await this.#sequence.scanLocks();
+    if (!isWritten) return;
+    // TiKV panics if it is asked for a key that the transaction has only locked.
+    const readable = this.keys.filter((key) => this.#writes.get(key)?.op !== Op.lock);
+    if (readable.length > 0 && chance(0.4))
+      await session.send("KvBufferBatchGet", { keys: some(readable), version: startTs });
     if (this.#written.size === this.keys.length && chance(0.6)) this.phase = "prewritten";
   }
 
