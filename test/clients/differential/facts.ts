@@ -38,6 +38,15 @@ export function startOf({ startVersion, startTs, lockTs, txnInfos }: Request) {
   return startVersion ?? startTs ?? lockTs ?? txnInfos?.[0]?.txn;
 }
 
+/** Returns whether an earlier step has rolled back keys of the transaction. */
+export function isRolledBack({ before }: Facts, start: Timestamp | undefined): boolean {
+  return before.some(({ action, request, response }) => {
+    if (startOf(request) !== start || response["error"] !== undefined) return false;
+    if (action === "KvResolveLock") return !request.commitVersion && !request.txnInfos?.[0]?.status;
+    return action === "KvBatchRollback";
+  });
+}
+
 /** Returns the timestamp at which one of the steps has committed the transaction. */
 export function commitTsOf(steps: readonly Step[], start: Timestamp | undefined) {
   return steps

@@ -9,6 +9,7 @@ import {
   type Facts,
   hasEmptyRange,
   hasRcConflict,
+  isRolledBack,
   isUnboundedAbove,
   locksAgree,
   newestSent,
@@ -72,7 +73,7 @@ export const intended: readonly Intended[] = [
     pattern: /^MvccGetByKey \.info\.writes\.shortValue: TiKV nothing, Sampan "p"$/,
   },
   {
-    reason: "a protected rollback stays where TiKV replaces it with a newer one",
+    reason: "a rollback record stays where TiKV replaces it with a newer one",
     pattern: /^MvccGetByKey \.info\.writes: /,
     when: ({ tikv, sampan }) => {
       const [left = [], right = []] = [tikv.info?.writes, sampan.info?.writes];
@@ -80,7 +81,9 @@ export const intended: readonly Intended[] = [
       const extra = right.filter(({ commitTs }) => !isInTikv(commitTs));
       return (
         right.length - extra.length === left.length &&
-        extra.every(({ type, shortValue }) => type === Op.rollback && `${shortValue}` === "p")
+        extra.every(
+          ({ type, commitTs = 0n }) => type === Op.rollback && commitTs < (left[0]?.commitTs ?? 0n),
+        )
       );
     },
   },
@@ -100,6 +103,24 @@ export const intended: readonly Intended[] = [
     pattern: /^KvPrewrite \.minCommitTs: TiKV nothing/,
     when: ({ before, request, sampan }) =>
       !request.useAsyncCommit && commitTsOf(before, startOf(request)) === sampan.minCommitTs,
+  },
+  {
+    reason: "a late fair lock request for a missing key reports its conflict before its rollback",
+    pattern: /^KvPessimisticLock: TiKV abort:PessimisticLockRolledBack, Sampan conflict$/,
+    when: ({ request }) => request.wakeUpMode === 1 && request.lockOnlyIfExists === true,
+  },
+  {
+    reason: "a rollback holds where TiKV has replaced its record, or wrote none over a commit",
+    pattern:
+      /Sampan abort:\w+RolledBack$|^KvPrewrite: .* conflict$|TxnStatus(: TiKV txnNotFound, Sampan ok| \.action: TiKV [25], Sampan nothing)$/,
+    when: (facts) => {
+      const { selfRolledBack } = kvrpcpb.WriteConflictReason;
+      const { errors, commitVersion, lockTtl } = facts.sampan;
+      const reason = errors?.[0]?.conflict?.reason ?? selfRolledBack;
+      const isOver = commitVersion === undefined && lockTtl === undefined;
+      return isOver && reason === selfRolledBack && isRolledBack(facts, startOf(facts.request));
+    },
+    diverges: true,
   },
 
   // Locks.

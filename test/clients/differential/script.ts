@@ -44,6 +44,7 @@ export type Response = Draft<
   kvrpcpb.PrewriteResponse &
     kvrpcpb.ScanResponse &
     kvrpcpb.ScanLockResponse &
+    Pick<kvrpcpb.CheckTxnStatusResponse, "commitVersion" | "lockTtl"> &
     Pick<kvrpcpb.MvccGetByKeyResponse, "info">
 >;
 

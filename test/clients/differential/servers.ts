@@ -20,6 +20,8 @@ const tikvSettings = [
   // keys misses it, and ScanLock shows an older copy from the disk instead.
   "pessimistic-txn.pipelined = false",
   "pessimistic-txn.in-memory = false",
+  // By default, TiKV drops a client that stalls for three seconds, as on a busy machine.
+  'server.grpc-keepalive-timeout = "120s"',
   // A split for load would move the boundaries that the scripts rely on.
   "split.qps-threshold = 1000000",
   "split.region-cpu-overload-threshold-ratio = 0.0",
