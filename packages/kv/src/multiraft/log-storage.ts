@@ -240,8 +240,8 @@ export class LogStorage implements Storage {
   }
 
   /**
-   * Like `put` and `written` without entries, while this group has no append in flight. Returns false, and does
-   * nothing, if the hard state must be written.
+   * Like `put` and `written` without entries, while this group has no append in flight. Returns false,
+   * and does nothing, if the hard state must be written.
    */
   takeCommit(hardState: HardState | null): boolean {
     if (hardState === null) return true;
