@@ -60,11 +60,13 @@ test("getTtl returns null for a deleted key, for which TiKV returns 0 with API V
 
 test("concurrent calls share one probe, which an abort does not end and a failure does not spoil", () => {
   let probes = 0;
-  const RawGet = (): Call => async () => {
-    probes += 1;
-    if (probes === 1) throw new IoError("unsupported", "the first probe fails");
-    return { regionError: null, error: "storage: V1ttl, request: V2" };
-  };
+  const BatchCommands = (): Call =>
+    async function* () {
+      probes += 1;
+      if (probes === 1) throw new IoError("unsupported", "the first probe fails");
+      const value = { regionError: null, error: "storage: V1ttl, request: V2" };
+      yield { responses: [{ type: "rawGet", value }] };
+    };
   const check = async ({ raw }: KvClient) => {
     await assert.rejects(raw.getTtl("k"), /the first probe fails/);
     const controller = new AbortController();
@@ -74,20 +76,14 @@ test("concurrent calls share one probe, which an abort does not end and a failur
     await assert.rejects(aborted, { name: "AbortError" });
     assert.deepEqual([await others, probes], [[null, null], 2]);
   };
-  return onTikv("V1ttl", check, { calls: { RawGet } });
+  return onTikv("V1ttl", check, { calls: { BatchCommands } });
 });
 
 test("getTtl on Sampan reads no other key, whose region could be down", () =>
   withSimulatedCluster({ apiVersion: "v1ttl" }, async (cluster) => {
     const reads: string[] = [];
-    const RawGet =
-      (call: Call): Call =>
-      (request, options) => {
-        reads.push("RawGet");
-        return call(request, options);
-      };
     const onRequest = ({ type }: { readonly type: string }) => reads.push(type) > 0;
-    const transport = withHooks(cluster.transport, { onRequest, calls: { RawGet } });
+    const transport = withHooks(cluster.transport, { onRequest });
     const options = { endpoints: ["pd.test:2379"] };
     const client = await openClient(cluster.world.env, { transport }, options);
     const ttl = await client.raw.getTtl("k").finally(() => client.close());

@@ -1,8 +1,10 @@
 // Finds out whether the stores are TiKV's or Sampan's, and their API version. No call returns that, but
 // a store names its own version when it refuses a read of another.
 
-import { type Env, errorCode, errorMessage } from "@sampan/env";
+import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
 import { apiVersionProbeKey } from "../core/index.ts";
+import type { Draft } from "../proto/codec.ts";
+import type { BatchCommandsRequest } from "../proto/tikvpb.ts";
 import { KeySpace } from "./key-space.ts";
 import { isRefusal } from "./refusals.ts";
 import { Backoffer, type BackofferOptions } from "./routing/backoffer.ts";
@@ -29,9 +31,27 @@ export async function readStoreKind(
 ): Promise<StoreKind> {
   const backoffer = new Backoffer(env, options);
   const key = apiVersionProbeKey;
-  // The call is unary. A busy TiKV merges batched reads, and answers none if one has the wrong version.
-  const read: StoreCall<ResponseOf<"rawGet">> = (store, context, call) =>
-    store.RawGet({ key, context }, call);
+  // The read has a stream of its own. A busy TiKV merges the reads of a frame, and answers none if one
+  // has the wrong version.
+  const read: StoreCall<ResponseOf<"rawGet">> = async (store, context, call) => {
+    const request = { type: "rawGet", value: { key, context } } as const;
+    let end = (): void => undefined;
+    const isAnswered = new Promise<void>((resolve) => {
+      end = resolve;
+    });
+    async function* frames(): AsyncGenerator<Draft<BatchCommandsRequest>> {
+      yield { requests: [request], requestIds: [1n] };
+      await isAnswered;
+    }
+    try {
+      for await (const { responses } of store.BatchCommands(frames(), call)) {
+        if (responses[0]?.type === "rawGet") return responses[0].value;
+      }
+    } finally {
+      end();
+    }
+    throw new IoError("unavailable", "the store ended the stream without a response");
+  };
   async function refusalOf(keyspace: "all" | null): Promise<string> {
     const space = new KeySpace("raw", keyspace);
     try {

@@ -1,6 +1,5 @@
 // Makes a Sampan store identify itself as TiKV 8.5 does, and records the requests on which TiKV exits.
 
-import type { RawGetResponse } from "../../proto/kvrpcpb.ts";
 import type { CommandRequest } from "../../proto/tikvpb.ts";
 import type { Transport } from "../transport.ts";
 import { CallFailed } from "./handler-transport.ts";
@@ -24,18 +23,9 @@ export function likeTikv(real: Transport, storage: TikvStorage, hooks: Hooks = {
       if (storage === "V1" || storage === "unnamed") fatal.push("RawGetKeyTTL");
       return call(request, options);
     };
-  const RawGet =
-    (call: Call): Call =>
-    async (request, options) => {
-      const response = (await call(request, options)) as RawGetResponse;
-      if (!response.error.includes("API version")) return response;
-      const versions = `storage: ${storage}, request: ${storage === "V2" ? "V1" : "V2"}`;
-      const error = `Api version in request does not match with TiKV storage, cmd: raw_get, ${versions}`;
-      return {
-        ...response,
-        ...(storage === "unnamed" ? { error: "", notFound: true } : { error }),
-      };
-    };
+  const versions = `storage: ${storage}, request: ${storage === "V2" ? "V1" : "V2"}`;
+  const error = `Api version in request does not match with TiKV storage, cmd: raw_get, ${versions}`;
+  const otherVersion = storage === "unnamed" ? { notFound: true } : { error };
   const transport = withHooks(real, {
     onRequest(request) {
       if (isFatal(request)) fatal.push(request.type);
@@ -50,10 +40,12 @@ export function likeTikv(real: Transport, storage: TikvStorage, hooks: Hooks = {
       const isOfTidb =
         response.type === "scan" && response.value.error?.abort.includes("API version");
       if (storage === "V2" && isOfTidb) return { type: "scan", value: {} };
+      if (response.type === "rawGet" && response.value.error.includes("API version")) {
+        return { type: "rawGet", value: otherVersion };
+      }
       return hooks.replace?.(response) ?? null;
     },
     calls: {
-      RawGet,
       RawGetKeyTTL,
       ExchangeFacts: missing,
       SampanExportChunk: missing,
