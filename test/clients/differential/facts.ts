@@ -47,6 +47,17 @@ export function isRolledBack({ before }: Facts, start: Timestamp | undefined): b
   });
 }
 
+/** Returns whether an earlier flush of the transaction has had the key, and met a lock. */
+export function hasFailedFlush({ before, request: { key } }: Facts, start: Timestamp | undefined) {
+  return before.some(
+    ({ action, request, response }) =>
+      action === "KvFlush" &&
+      request.startTs === start &&
+      request.mutations?.some((mutation) => isDeepStrictEqual(mutation.key, key)) &&
+      errorsOf(response).some(({ locked }) => locked),
+  );
+}
+
 /** Returns the timestamp at which one of the steps has committed the transaction. */
 export function commitTsOf(steps: readonly Step[], start: Timestamp | undefined) {
   return steps

@@ -8,6 +8,7 @@ import {
   commitTsOf,
   type Facts,
   hasEmptyRange,
+  hasFailedFlush,
   hasRcConflict,
   isRolledBack,
   isUnboundedAbove,
@@ -137,8 +138,11 @@ export const intended: readonly Intended[] = [
   },
   {
     reason: "a flush that meets a lock writes nothing, while TiKV writes its other keys",
-    pattern: /^KvScanLock \.locks[.:]/,
+    pattern: /^KvScanLock \.locks[.:]|^MvccGetByKey \.info\.lock\.shortValue: /,
     when: (facts) => {
+      // A lock scan does not show that TiKV has replaced only the value.
+      const { lock } = facts.tikv.info ?? {};
+      if (lock) return hasFailedFlush(facts, lock.startTs);
       const { action, request = {}, response = {} } = facts.before.at(-1) ?? {};
       const isOwn = (tikv?: { lockVersion?: bigint | undefined }) =>
         tikv?.lockVersion === request.startTs;

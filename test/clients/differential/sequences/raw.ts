@@ -27,11 +27,13 @@ export async function raw(sequence: Sequence): Promise<void> {
     if (method === "RawGetKeyTTL" && space.api === "v1") continue;
     if (request.forCas && (request.keys ?? request.pairs)?.length === 0) continue;
     await session.perform(method, { ...request, cf });
-    // In API V2, TiKV reports a deleted key as one without a TTL. This shows whether the key exists.
-    if (method === "RawGetKeyTTL") await session.send("RawGet", { key: request.key, cf });
     // The response does not show whether the store has used the batch's old field for the TTL.
     if (method === "RawBatchPut" && request.ttl && space.api !== "v1")
       await session.send("RawGetKeyTTL", { key: request.pairs?.[0]?.key ?? keys[0], cf });
+    // In API V2, TiKV reports a deleted key as one without a TTL. This shows whether the key exists.
+    const last = session.steps.at(-1);
+    if (last?.action === "RawGetKeyTTL")
+      await session.send("RawGet", { key: last.request.key, cf });
   }
   await session.send("RawScan", {
     startKey: sequence.key(""),
