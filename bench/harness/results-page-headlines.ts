@@ -56,9 +56,17 @@ const headlines: readonly Headline[] = [
     title: "Store: median transactional put, 3 replicas, 16 in flight",
     source: ["bench-kv-cluster", "transactional put, 16 in flight", "ms, p50", "etcd"],
   },
+  {
+    title: "Store: transactional put, 3 replicas, 128 in flight",
+    source: ["bench-kv-cluster-tikv", "transactional put, 128 in flight", "/s", "tikv"],
+  },
 ];
 
-const peerTitles: Readonly<Record<string, string>> = { harbor: "Harbor", direct: "direct pull" };
+const peerTitles: Readonly<Record<string, string>> = {
+  harbor: "Harbor",
+  direct: "direct pull",
+  tikv: "TiKV",
+};
 
 /** The names of the files that the headlines come from. */
 export const headlineRuns: readonly string[] = headlines.map(({ source: [run] }) => run);

@@ -112,8 +112,10 @@ export const intended: readonly Intended[] = [
   },
   {
     reason: "a rollback holds where TiKV has replaced its record, or wrote none over a commit",
-    pattern:
-      /Sampan abort:\w+RolledBack$|^KvPrewrite: .* conflict$|TxnStatus(: TiKV txnNotFound, Sampan ok| \.action: TiKV [25], Sampan nothing)$/,
+    pattern: new RegExp(
+      "Sampan abort:\\w+RolledBack$|^KvPrewrite: .* conflict$|" +
+        "TxnStatus(: TiKV txnNotFound, Sampan ok| \\.action: TiKV [25], Sampan nothing)$",
+    ),
     when: (facts) => {
       const { selfRolledBack } = kvrpcpb.WriteConflictReason;
       const { errors, commitVersion, lockTtl } = facts.sampan;
