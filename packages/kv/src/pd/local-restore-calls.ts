@@ -4,24 +4,23 @@ import { IoError } from "@sampan/env";
 import { restoreMarksOf } from "../core/index.ts";
 import { holdRenewalMs, type RestoreCalls } from "../timestamps/restore-calls.ts";
 import type { TimestampOracle } from "../timestamps/timestamp-oracle.ts";
-import type { GcApiDeps } from "./http/gc-api.ts";
+import type { SafePoints } from "./gc/safe-points.ts";
 import { timestampAfter } from "./http/reset-timestamp.ts";
 
 export function localRestoreCalls(
   oracle: TimestampOracle,
-  { safePoints, time }: GcApiDeps,
+  safePoints: SafePoints,
 ): { readonly restores: RestoreCalls; unfinishedRestore(): Promise<string | null> } {
-  const standing = () => safePoints.barriers(time.passedMs());
   return {
     unfinishedRestore: async () =>
-      restoreMarksOf(standing().map(({ id }) => id))[0]?.backupId ?? null,
+      restoreMarksOf(safePoints.barriers().map(({ id }) => id))[0]?.backupId ?? null,
     restores: {
       async holdSafePoint(id, forMs, at) {
-        const held = standing().find((barrier) => barrier.id === id);
-        const barrier = { id, timestamp: at ?? safePoints.txn, expiresAtMs: time.expiryMs(forMs) };
-        if (held?.expiresAtMs != null && held.expiresAtMs > barrier.expiresAtMs - holdRenewalMs)
+        const held = safePoints.barriers().find((barrier) => barrier.id === id);
+        if (held && Number.isFinite(held.ttlMs) && held.ttlMs > forMs - holdRenewalMs)
           return held.timestamp;
-        const outcome = await safePoints.setBarrier(barrier, time.passedMs());
+        const barrier = { id, timestamp: at ?? safePoints.txn, ttlMs: forMs };
+        const outcome = await safePoints.setBarrier(barrier);
         if (outcome !== "set")
           throw new IoError("busy", `cannot hold the GC safe point: ${outcome}`);
         return barrier.timestamp;

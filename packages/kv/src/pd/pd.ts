@@ -199,10 +199,10 @@ export async function createPlacementDriver(
     { engine, stores, members, persist: persistFeatures },
     await readEnabledFeatures(engine),
   );
-  const safePoints = await openSafePoints(engine);
   const facts = await openClusterFacts(env, { engine, ids, regions, stores });
   const keyspaces = await openKeyspaces(engine);
   const { oracle, time, ttl, votes } = await openClocks(env, engine, stores);
+  const safePoints = await openSafePoints(engine, time);
 
   const commands = new Map<StoreId, StoreCommands>();
   const split = splitAtLeader(env, regions, commands);
@@ -217,7 +217,7 @@ export async function createPlacementDriver(
   const heardAtMs = ({ id }: Pick<StoreMessage, "id">) =>
     replicas === 1 ? null : timestampMs() - scheduler.silenceMs(Number(id));
   const headers = new Headers(clusterId);
-  const etcd = await openEtcd(env, { clusterId, members, engine, safePoints, time });
+  const etcd = await openEtcd(env, { clusterId, members, engine, safePoints });
   const resolved = new MinResolvedTs(env.clock, stores);
   const gcLimit = new GcLimit(
     env.clock,
@@ -253,7 +253,7 @@ export async function createPlacementDriver(
     exchangeFacts: (report) => facts.exchange(report),
     allocateIds: (count) => ids.allocate(count),
     safePoint: async () => safePoints.gc,
-    ...localRestoreCalls(oracle, { safePoints, time }),
+    ...localRestoreCalls(oracle, safePoints),
     report: (reported, leader, leading) => regions.report(reported, leader, leading),
     reportSafeTs: async (storeId, safeTs) => resolved.report(storeId, safeTs),
     exchangeSafeRanges: async (storeId, report) => gcLimit.exchange(storeId, report),
@@ -293,7 +293,7 @@ export async function createPlacementDriver(
         ...clusterHandlers({ headers, stores, oracle, members, heardAtMs }),
         ...regionHandlers({ facts, headers, regions, scatters: scheduler.scatters, split }),
         ...externalTimestampHandlers({ engine, headers, oracle }),
-        ...gcHandlers({ collector, headers, safePoints, time }),
+        ...gcHandlers({ collector, headers, safePoints }),
         SyncRecovery: (request) => recovery.sync(request),
         ...safeTsHandlers(headers, resolved, gcLimit),
         ...storeHandlers(env, { ...parts, activity, headers, scheduler, attach, isStandalone }),

@@ -1,6 +1,7 @@
 // PD's records, in the raft column family. They can share an engine with a store, whose records
 // start with 01 01 to 01 03, 01 63 and 01 65. All numbers are big-endian u64. Keys:
 //
+//   01 70 42             the time by which barriers expire, as JSON; see gc/barriers.ts
 //   01 70 43             the history of the leaders' wall clocks, as JSON
 //   01 70 45             the keys and leases of the etcd API; see etcd/records.ts
 //   01 70 46             the API version and the kind of keys, as JSON; see cluster-facts.ts
@@ -41,6 +42,7 @@ import type { Draft, Message } from "../proto/codec.ts";
 
 const numberBytes = 8;
 
+export const barrierClockKey = localKey(0x42);
 export const clockHistoryKey = localKey(0x43);
 export const etcdPrefix = localKey(0x45);
 export const factsKey = localKey(0x46);

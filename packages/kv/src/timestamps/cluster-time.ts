@@ -117,11 +117,6 @@ export class ClusterTime {
     return Math.floor(timeMs);
   }
 
-  /** Returns the agreed time, or else the time that has surely been reached. */
-  passedMs(): number {
-    return this.agreedMs() ?? this.earliestMs();
-  }
-
   /**
    * Returns the time up to which keys may be deleted. An agreement does not end the doubt about a leap,
    * because the stores may be containers that share one clock.

@@ -22,9 +22,10 @@ import { ErrorType, MetaStorage } from "../../proto/meta-storagepb.ts";
 import { CallRefused } from "../../rpc/handlers.ts";
 import { routes } from "../../rpc/routes.ts";
 import { damage, fuzz, pick } from "../../store/testing/fuzz.ts";
+import { ClusterTime } from "../../timestamps/cluster-time.ts";
 import { openSafePoints } from "../gc/safe-points.ts";
 import { standaloneMembers } from "../pd-members.ts";
-import { etcdPrefix, readRecords } from "../records.ts";
+import { clockHistoryKey, etcdPrefix, readRecords } from "../records.ts";
 import { openEtcd } from "./etcd.ts";
 import { type EtcdLimits, etcdLimitsDefault } from "./store.ts";
 
@@ -61,13 +62,12 @@ class Fixture {
       await this.engine.write(batch, options);
       if (this.losesAcks) throw new IoError("io", "the disk failed");
     });
-    const safePoints = await openSafePoints(engine);
-    const deps = { engine, safePoints, clusterId: 7n, members: standaloneMembers([]) };
-    const etcd = await openEtcd(
-      env,
-      { ...deps, time: { passedMs: () => 0 } },
-      { ...etcdLimitsDefault, ...limits },
+    const safePoints = await openSafePoints(
+      engine,
+      await ClusterTime.open(env.clock, engine, clockHistoryKey),
     );
+    const deps = { engine, safePoints, clusterId: 7n, members: standaloneMembers([]) };
+    const etcd = await openEtcd(env, deps, { ...etcdLimitsDefault, ...limits });
     void etcd.run(this.#over.signal);
     const { handlers, keys } = etcd;
     const served = [
@@ -254,7 +254,7 @@ test("the safe point's key follows the safe point, and cannot lower it", () =>
     const { kv, read, safePoints } = await fixture.open();
     await kv.Put({ key: safePointKey, value: bytes("60") });
     assert.equal(await read(), `${safePointKey}=60`);
-    await safePoints.advanceTxn(70n, 0);
+    await safePoints.advanceTxn(70n);
     assert.equal(await read(), `${safePointKey}=70`);
     await kv.DeleteRange(everything);
     await kv.Put({ key: safePointKey, value: bytes("65") });
@@ -269,7 +269,7 @@ test("the safe point is written to its key only for a client that reads or watch
     const other = { key: bytes("other") };
     await next(watch({ type: "create", value: other }));
     for (const safePoint of [10n, 20n]) {
-      await safePoints.advanceTxn(safePoint, 0);
+      await safePoints.advanceTxn(safePoint);
       await fixture.sleep(1_000);
       await kv.Txn({ compare: [other], success: [{ type: "range", value: other }] });
     }
@@ -278,13 +278,13 @@ test("the safe point is written to its key only for a client that reads or watch
     const read = { type: "range", value: { key: safePointKey } } as const;
     await kv.Txn({ success: [{ type: "txn", value: { success: [read] } }] });
     assert.equal((await kv.Range(other)).header?.revision, 2n);
-    await safePoints.advanceTxn(30n, 0);
+    await safePoints.advanceTxn(30n);
     const { prevKv } = await kv.Put({ key: safePointKey, value: bytes("40"), prevKv: true });
     assert.equal(text(prevKv?.value), "30");
 
     const events = watch({ type: "create", value: { key: safePointKey } });
     await next(events);
-    await safePoints.advanceTxn(50n, 0);
+    await safePoints.advanceTxn(50n);
     assert.equal(text((await next(events)).events[0]?.kv?.value), "50");
   }));
 

@@ -14,7 +14,6 @@ import {
   type TxnResponse,
 } from "../../proto/etcdserverpb.ts";
 import { CallRefused } from "../../rpc/handlers.ts";
-import type { ClusterTime } from "../../timestamps/cluster-time.ts";
 import type { SafePoints } from "../gc/safe-points.ts";
 import { checkRequest, leavesOf } from "./checks.ts";
 import { etcdError } from "./errors.ts";
@@ -24,8 +23,6 @@ import { Transaction } from "./transaction.ts";
 
 export interface KeysDeps {
   readonly safePoints: SafePoints;
-  /** Returns the Unix time. */
-  readonly time: Pick<ClusterTime, "passedMs">;
 }
 
 export const safePointName = "/tidb/store/gcworker/saved_safe_point";
@@ -105,7 +102,7 @@ export class Keys {
     if (prevKv) await this.publishSafePoint();
     const { state } = this.#store;
     const previous = prevKv ? state.get(safePointName) : null;
-    await this.#deps.safePoints.advanceTxn(BigInt(text), this.#deps.time.passedMs());
+    await this.#deps.safePoints.advanceTxn(BigInt(text));
     await this.publishSafePoint();
     return { header: new Transaction(state).header, prevKv: previous };
   }

@@ -45,7 +45,7 @@ export function writeProgress(engine: Engine, progress: Progress): Promise<void>
 /** Judges the records of release 0.6.0, in which expired service safe points are evidence too. */
 export function inferOwnership(safePoints: SafePoints): Ownership {
   const { txn } = safePoints;
-  const barriers = safePoints.barriers(0);
+  const barriers = safePoints.storedBarriers();
   const registries = barriers.filter(({ id }) => collectorLifeTimeMs(id) !== null);
   const isHeld = barriers.some(({ timestamp }) => timestamp === txn);
   const isByRegistry = registries.some(

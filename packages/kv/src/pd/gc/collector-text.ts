@@ -55,7 +55,3 @@ function kindOfHolder(id: string): string {
 function inMinutes(ms: number): string {
   return formatDuration(Math.ceil(ms / 60_000) * 60_000).replace(/(?<=h)0m0s$|0s$/, "");
 }
-
-export const renewalsAwaited =
-  "PD was stopped or its clock has leapt, so backups may have yet to renew their safe points; " +
-  "try again in three minutes, or pass --force";

@@ -53,13 +53,7 @@ import {
   writeOwnership,
   writeProgress,
 } from "./collector-records.ts";
-import {
-  describeGc,
-  describeHolder,
-  describePause,
-  type GcFacts,
-  renewalsAwaited,
-} from "./collector-text.ts";
+import { describeGc, describeHolder, describePause, type GcFacts } from "./collector-text.ts";
 import type { GcLimit } from "./gc-limit.ts";
 import type { SafePoints } from "./safe-points.ts";
 
@@ -87,10 +81,6 @@ export interface RunOptions {
 
 const tickMs = 10_000;
 const roundMs = 60_000;
-/** After an outage of PD, services need this long to renew the safe points that have expired. */
-const renewalMs = 90_000;
-/** A leap of the clock expires them all at once. The slowest service, BR, renews every 100 s. */
-const leapRenewalMs = 150_000;
 /** A registry of 0.6.0 sets its service safe point to its target. Another one may then move it. */
 const registryGapMsMax = 30_000;
 
@@ -114,7 +104,7 @@ export class Collector {
     this.#ownership = stored ?? inferOwnership(deps.safePoints);
     this.#isOwnershipStored = stored !== null;
     this.#sinceMs = env.clock.monotonic() - progress.ranMs;
-    this.#nextRoundMs = env.clock.monotonic() + renewalMs;
+    this.#nextRoundMs = env.clock.monotonic() + roundMs;
   }
 
   static async open(env: Env, deps: CollectorDeps): Promise<Collector> {
@@ -168,7 +158,6 @@ export class Collector {
       if (pause === "first-period") return ok({ ...this.status(), hasAdvanced: false, limitedBy });
       if (limitedBy !== null) return err(limitedBy);
       await this.#observe();
-      if (!force && this.#awaitsRenewals()) return err(renewalsAwaited);
       const outcome = await this.#advance(keepMs ?? this.#lifeTimeMs() ?? gcLifeTimeMsDefault);
       this.#env.log.info("garbage collection was run on request", { keepMs, ...outcome });
       return ok({ ...this.status(), ...outcome });
@@ -214,13 +203,8 @@ export class Collector {
     if (nowMs < this.#nextRoundMs) return;
     this.#nextRoundMs = nowMs + roundMs;
     await this.#observe();
-    if (this.#awaitsRenewals()) return;
     const lifeTimeMs = this.#lifeTimeMs();
     if (this.#pauses().length === 0 && lifeTimeMs !== null) await this.#advance(lifeTimeMs);
-  }
-
-  #awaitsRenewals(): boolean {
-    return this.#timestamps.totalMs(leapRenewalMs) > 0;
   }
 
   async #observe(): Promise<void> {
@@ -231,9 +215,9 @@ export class Collector {
   }
 
   async #advance(keepMs: number): Promise<Pick<GcRun, "hasAdvanced" | "limitedBy">> {
-    const { safePoints, time } = this.#deps;
+    const { safePoints } = this.#deps;
     const target = composeTimestamp(this.#timestamps.timeBefore(keepMs), 0);
-    const { after, before, blocker } = await safePoints.advanceTxn(target, time.passedMs());
+    const { after, before, blocker } = await safePoints.advanceTxn(target);
     await this.#release();
     const hasAdvanced = after > before;
     if (blocker !== null) return { hasAdvanced, limitedBy: describeHolder(blocker.id) };
@@ -303,7 +287,7 @@ export class Collector {
   }
 
   #barriers(): readonly Barrier[] {
-    return this.#deps.safePoints.barriers(this.#deps.time.passedMs());
+    return this.#deps.safePoints.barriers();
   }
 
   #hasTidb(): boolean {

@@ -7,7 +7,7 @@ import { clientServicePrefix } from "../../core/collection.ts";
 import type { Timestamp } from "../../core/index.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { gcSafePointKey, readNumber, txnSafePointKey, writeNumber } from "../records.ts";
-import { type Barrier, type Barriers, barriersMax, openBarriers } from "./barriers.ts";
+import { type Barrier, Barriers, type BarrierTime, barriersMax } from "./barriers.ts";
 
 export interface Advance {
   readonly before: Timestamp;
@@ -22,7 +22,6 @@ export interface TxnAdvance extends Advance {
 
 export type BarrierOutcome = "set" | "behind-safe-point" | "too-many";
 
-/** In the methods, `nowMs` is the Unix time that decides which barriers have expired. */
 export class SafePoints {
   readonly #engine: Engine;
   readonly #barriers: Barriers;
@@ -47,12 +46,17 @@ export class SafePoints {
     return this.#gc;
   }
 
-  barriers(nowMs: number): readonly Barrier[] {
-    return this.#barriers.standing(nowMs);
+  barriers(): readonly Barrier[] {
+    return this.#barriers.standing();
   }
 
-  advanceTxn(target: Timestamp, nowMs: number): Promise<TxnAdvance> {
-    return this.#mutex.run(() => this.#advanceTxn(target, nowMs));
+  /** Includes the expired barriers that are still stored. */
+  storedBarriers(): readonly Barrier[] {
+    return this.#barriers.all();
+  }
+
+  advanceTxn(target: Timestamp): Promise<TxnAdvance> {
+    return this.#mutex.run(() => this.#advanceTxn(target));
   }
 
   /** Does nothing if the target is above the txn safe point. */
@@ -63,22 +67,22 @@ export class SafePoints {
   /**
    * For clients with a single safe point. If a barrier blocks the target, the GC safe point stays.
    */
-  advanceBoth(target: Timestamp, nowMs: number): Promise<Advance> {
+  advanceBoth(target: Timestamp): Promise<Advance> {
     return this.#mutex.run(async () => {
-      await this.#advanceTxn(target, nowMs);
+      await this.#advanceTxn(target);
       return this.#advanceGc(target);
     });
   }
 
   /** Rejects a barrier below the txn safe point, because those versions may already be deleted. */
-  setBarrier(barrier: Barrier, nowMs: number): Promise<BarrierOutcome> {
+  setBarrier(barrier: Barrier): Promise<BarrierOutcome> {
     return this.#mutex.run(async () => {
       if (barrier.timestamp < this.#txn) return "behind-safe-point";
-      const others = this.barriers(nowMs).filter(
+      const others = this.barriers().filter(
         (other) => other.id !== barrier.id && isOfClient(other) === isOfClient(barrier),
       );
       if (others.length >= barriersMax) return "too-many";
-      await this.#barriers.set(barrier, nowMs);
+      await this.#barriers.set(barrier);
       return "set";
     });
   }
@@ -87,9 +91,9 @@ export class SafePoints {
     return this.#mutex.run(() => this.#barriers.delete(id));
   }
 
-  async #advanceTxn(target: Timestamp, nowMs: number): Promise<TxnAdvance> {
+  async #advanceTxn(target: Timestamp): Promise<TxnAdvance> {
     const before = this.#txn;
-    const oldest = this.#barriers.oldest(nowMs);
+    const oldest = this.#barriers.oldest();
     const blocker = oldest !== null && oldest.timestamp < target ? oldest : null;
     const reachable = blocker?.timestamp ?? target;
     if (reachable > before) {
@@ -113,8 +117,8 @@ function isOfClient({ id }: Barrier): boolean {
   return id.startsWith(clientServicePrefix);
 }
 
-export async function openSafePoints(engine: Engine): Promise<SafePoints> {
-  const barriers = await openBarriers(engine);
+export async function openSafePoints(engine: Engine, time: BarrierTime): Promise<SafePoints> {
+  const barriers = await Barriers.open(engine, time);
   const txn = await readNumber(engine, txnSafePointKey);
   const gc = await readNumber(engine, gcSafePointKey);
   return new SafePoints(engine, barriers, txn ?? 0n, gc ?? 0n);

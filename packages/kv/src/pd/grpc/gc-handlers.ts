@@ -4,7 +4,6 @@ import type { Draft } from "../../proto/codec.ts";
 import { ErrorType } from "../../proto/pdpb/header.ts";
 import type { GCBarrierInfo, PD } from "../../proto/pdpb.ts";
 import type { Handlers } from "../../rpc/handlers.ts";
-import type { ClusterTime } from "../../timestamps/cluster-time.ts";
 import type { Barrier } from "../gc/barriers.ts";
 import type { Collector } from "../gc/collector.ts";
 import type { SafePoints } from "../gc/safe-points.ts";
@@ -23,17 +22,15 @@ export interface GcDeps {
   readonly collector: Pick<Collector, "noteAdvance" | "noteBarrier">;
   readonly headers: Headers;
   readonly safePoints: SafePoints;
-  /** Returns the Unix time. */
-  readonly time: ClusterTime;
 }
 
-export function gcHandlers({ collector, headers, safePoints, time }: GcDeps) {
+export function gcHandlers({ collector, headers, safePoints }: GcDeps) {
   const refused = (message: string) => headers.refused(ErrorType.unknown, message);
   const state = (excludeGcBarriers: boolean) => ({
     keyspaceScope: { keyspaceId: noKeyspace },
     txnSafePoint: safePoints.txn,
     gcSafePoint: safePoints.gc,
-    gcBarriers: excludeGcBarriers ? [] : safePoints.barriers(time.passedMs()).map(toMessage),
+    gcBarriers: excludeGcBarriers ? [] : safePoints.barriers().map(toMessage),
   });
 
   return {
@@ -44,7 +41,7 @@ export function gcHandlers({ collector, headers, safePoints, time }: GcDeps) {
 
     AdvanceTxnSafePoint: headers.checked(async ({ target }) => {
       await collector.noteAdvance(target);
-      const { before, after, blocker } = await safePoints.advanceTxn(target, time.passedMs());
+      const { before, after, blocker } = await safePoints.advanceTxn(target);
       if (target < before)
         return refused(`cannot move the txn safe point from ${before} to ${target}`);
       const blockerDescription = blocker === null ? "" : `barrier ${blocker.id}`;
@@ -60,7 +57,7 @@ export function gcHandlers({ collector, headers, safePoints, time }: GcDeps) {
     SetGCBarrier: headers.checked(async ({ barrierId, barrierTs, ttlSeconds }) => {
       if (isReserved(barrierId) || ttlSeconds <= 0n) return refused("invalid barrier");
       const barrier = newBarrier(barrierId, barrierTs, ttlSeconds);
-      const outcome = await safePoints.setBarrier(barrier, time.passedMs());
+      const outcome = await safePoints.setBarrier(barrier);
       if (outcome !== "set") return refused(`barrier ${barrierId} at ${barrierTs}: ${outcome}`);
       collector.noteBarrier(barrierId);
       return { newBarrierInfo: toMessage(barrier) };
@@ -75,19 +72,16 @@ export function gcHandlers({ collector, headers, safePoints, time }: GcDeps) {
     GetGCSafePoint: headers.checked(() => ({ safePoint: safePoints.gc })),
     UpdateGCSafePoint: headers.checked(async ({ safePoint }) => {
       await collector.noteAdvance(safePoint);
-      return { newSafePoint: (await safePoints.advanceBoth(safePoint, time.passedMs())).after };
+      return { newSafePoint: (await safePoints.advanceBoth(safePoint)).after };
     }),
     UpdateServiceGCSafePoint: headers.checked(async ({ serviceId, ttl, safePoint }) => {
       const id = Buffer.from(serviceId).toString();
       if (id === "") return refused("invalid service");
       if (id === collectorId) {
         await collector.noteAdvance(safePoint);
-        await safePoints.advanceTxn(safePoint, time.passedMs());
+        await safePoints.advanceTxn(safePoint);
       } else if (ttl <= 0n) await safePoints.deleteBarrier(id);
-      else if (
-        (await safePoints.setBarrier(newBarrier(id, safePoint, ttl), time.passedMs())) ===
-        "too-many"
-      ) {
+      else if ((await safePoints.setBarrier(newBarrier(id, safePoint, ttl))) === "too-many") {
         return refused(`service ${id}: too-many`);
       }
       // If this is above the requested safe point, the service sees that its request came too late.
@@ -95,23 +89,16 @@ export function gcHandlers({ collector, headers, safePoints, time }: GcDeps) {
       return { serviceId: Buffer.from(collectorId), ttl: foreverSeconds, minSafePoint };
     }),
   } satisfies Handlers<typeof PD.methods>;
+}
 
-  function newBarrier(id: string, timestamp: bigint, ttlSeconds: bigint): Barrier {
-    const isForever = ttlSeconds >= foreverSecondsMin;
-    return {
-      id,
-      timestamp,
-      expiresAtMs: isForever ? null : time.expiryMs(Number(ttlSeconds) * 1000),
-    };
-  }
+function newBarrier(id: string, timestamp: bigint, ttlSeconds: bigint): Barrier {
+  const isForever = ttlSeconds >= foreverSecondsMin;
+  return { id, timestamp, ttlMs: isForever ? Number.POSITIVE_INFINITY : Number(ttlSeconds) * 1000 };
+}
 
-  function toMessage({ id, timestamp, expiresAtMs }: Barrier): Draft<GCBarrierInfo> {
-    const ttlSeconds =
-      expiresAtMs === null
-        ? foreverSeconds
-        : BigInt(Math.ceil((expiresAtMs - time.passedMs()) / 1000));
-    return { barrierId: id, barrierTs: timestamp, ttlSeconds };
-  }
+function toMessage({ id, timestamp, ttlMs }: Barrier): Draft<GCBarrierInfo> {
+  const ttlSeconds = Number.isFinite(ttlMs) ? BigInt(Math.ceil(ttlMs / 1000)) : foreverSeconds;
+  return { barrierId: id, barrierTs: timestamp, ttlSeconds };
 }
 
 function isReserved(barrierId: string): boolean {

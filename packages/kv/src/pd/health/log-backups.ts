@@ -89,12 +89,8 @@ function brTasks({ etcdKeys }: LogBackupDeps): Backup[] {
 }
 
 /** Any barrier counts, because both TiDB and the stores hold the safe point for a task. */
-function heldMs({ safePoints, time }: LogBackupDeps, checkpoint: Timestamp): number | null {
-  const nowMs = time.passedMs();
-  const ends = safePoints
-    .barriers(nowMs)
-    .filter(({ timestamp }) => timestamp <= checkpoint)
-    .map(({ expiresAtMs }) => expiresAtMs ?? Number.POSITIVE_INFINITY);
-  const endMs = Math.max(nowMs, ...ends);
-  return Number.isFinite(endMs) ? Math.round(endMs - nowMs) : null;
+function heldMs({ safePoints }: LogBackupDeps, checkpoint: Timestamp): number | null {
+  const holders = safePoints.barriers().filter(({ timestamp }) => timestamp <= checkpoint);
+  const longestMs = Math.max(0, ...holders.map(({ ttlMs }) => ttlMs));
+  return Number.isFinite(longestMs) ? longestMs : null;
 }

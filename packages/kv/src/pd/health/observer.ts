@@ -66,7 +66,7 @@ export function createObserver(
     const present = deps.stores.all().filter(({ id }) => !deps.stores.hasLeft(id));
     const stores = present.map((store) => storeState(deps, store));
     const members = memberStates(deps.members(), Math.round(clock.now() - nowMs()));
-    const [mark] = restoreMarksOf(safePoints.barriers(deps.time.passedMs()).map(({ id }) => id));
+    const [mark] = restoreMarksOf(safePoints.barriers().map(({ id }) => id));
     return {
       nowMs: nowMs(),
       members,

@@ -17,10 +17,12 @@ export interface GcApiDeps {
 
 /** The response of `GET gc/safepoint`. As in PD, the txn safe point is listed as a service. */
 export function safePointsPage({ time, safePoints }: GcApiDeps) {
-  const collector = { id: collectorId, timestamp: safePoints.txn, expiresAtMs: null };
-  const services = [collector, ...safePoints.barriers(time.passedMs())].map((each) => ({
+  const collector = { id: collectorId, timestamp: safePoints.txn, ttlMs: Number.POSITIVE_INFINITY };
+  const services = [collector, ...safePoints.barriers()].map((each) => ({
     service_id: each.id,
-    expired_at: each.expiresAtMs === null ? foreverSeconds : Math.ceil(each.expiresAtMs / 1_000),
+    expired_at: Number.isFinite(each.ttlMs)
+      ? Math.ceil((time.nowMs() + each.ttlMs) / 1_000)
+      : foreverSeconds,
     safe_point: each.timestamp,
   }));
   return {
