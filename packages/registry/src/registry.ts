@@ -35,7 +35,7 @@ import {
 import { createAuditFeature } from "./features/audit/index.ts";
 import { type BackupHost, createBackupFeature } from "./features/backup/index.ts";
 import { createChartsFeature } from "./features/charts/index.ts";
-import { createClocksFeature, type ReferenceClock, watchClocks } from "./features/clocks/index.ts";
+import { createClocksFeature, type ReferenceClock } from "./features/clocks/index.ts";
 import { createComparisonFeature, createPurgeGate } from "./features/comparison/index.ts";
 import { createConfigurationFeature } from "./features/configuration/index.ts";
 import { createCopiesFeature } from "./features/copies/index.ts";
@@ -66,7 +66,7 @@ import {
 } from "./features/lazy-pull/index.ts";
 import { createLdapFeature } from "./features/ldap/index.ts";
 import { createLoginsFeature } from "./features/logins/index.ts";
-import { createLostCommitsFeature, watchStores } from "./features/lost-commits/index.ts";
+import { createLostCommitsFeature } from "./features/lost-commits/index.ts";
 import { createMembersFeature } from "./features/members/index.ts";
 import { createNumbersFeature } from "./features/numbers/index.ts";
 import { createOidcFeature } from "./features/oidc/index.ts";
@@ -79,6 +79,7 @@ import {
 } from "./features/proxy-cache/index.ts";
 import { createPullsFeature } from "./features/pulls/index.ts";
 import { createQuotasFeature } from "./features/quotas/index.ts";
+import { openRecovery } from "./features/recovery/index.ts";
 import { type Connect, createConnect } from "./features/registries/connection.ts";
 import { createRegistriesFeature } from "./features/registries/index.ts";
 import { createReplicationFeature, usedByPolicy } from "./features/replication/index.ts";
@@ -123,7 +124,7 @@ import { pathOf } from "./http/target.ts";
 import { createJobWorker } from "./jobs/worker.ts";
 import type { Feature } from "./management/feature.ts";
 import { createPortal } from "./portal.ts";
-import { createRenewingRegistry, type Instance, type Registry } from "./renewal.ts";
+import type { Instance, Registry } from "./renewal.ts";
 
 export { initialise, resetPassword } from "./auth/first-start.ts";
 export type { PieceLists } from "./distribution/piece-hashing.ts";
@@ -391,40 +392,18 @@ function replaceableData(
 }
 
 export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOptions): Registry {
-  const { watch, watchChecks, ...stores } = watchStores(env, deps);
-  const references = deps.referenceClocks ?? [];
-  const clocks = watchClocks(env, { store: stores.store, references }, options);
-  const unfenced = { ...stores.store, transact: clocks.transact, masterKeys: deps.masterKeys };
+  const runner = new LoopRunner(env);
+  const recovery = openRecovery(env, { ...deps, runner }, options);
+  const { store, blobs } = recovery;
   const healthChecks = [
     ...(deps.healthChecks ?? []),
-    ...clocks.healthChecks,
-    ...watchChecks,
-    ...bindChecks({ env, store: stores.store, database: deps.store }, [storeNotReady]),
+    ...recovery.healthChecks,
+    ...bindChecks({ env, store, database: deps.store }, [storeNotReady]),
   ];
   // The counts outlive each instance, because its replacement may be what fails the requests.
   const outcomes = deps.outcomes ?? new RequestOutcomes(env.clock);
-  const runner = new LoopRunner(env);
-  const registry = createRenewingRegistry(env, unfenced, (store) =>
-    createInstance(
-      env,
-      { ...deps, ...stores, store, healthChecks, outcomes, runner },
-      unfenced,
-      options,
-    ),
-  );
-  const watched = (method: "run" | "runForPulls") => async (signal: AbortSignal) => {
-    const work = { isWorker: method === "runForPulls", run: registry[method] };
-    await Promise.all([watch.run(signal, runner), clocks.runWith(work, signal, runner)]);
-  };
-  return {
-    ...registry,
-    // The store may not be installed yet, so this read must not start the check for lost commits.
-    // It comes first, because after that check it would fail on a restarted database.
-    ready: () => clocks.resume(deps.store).then(() => registry.ready()),
-    acceptServer: () => watch.acceptServer(),
-    run: watched("run"),
-    runForPulls: watched("runForPulls"),
-  };
+  const shared = { ...deps, blobs, healthChecks, outcomes, runner };
+  return recovery.serve((own) => createInstance(env, { ...shared, store: own }, store, options));
 }
 
 /** Requests and pull counts use `unfenced`, so they can finish after the instance is replaced. */

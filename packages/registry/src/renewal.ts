@@ -1,38 +1,15 @@
-// Replaces the whole registry in this process when the store's epoch changes (meta/epoch.ts). Caches,
-// cursors and leases may describe commits that are lost, and a new instance has none of them.
-//
-// The old instance finishes its requests, as another registry on the same store would. Its loops end
-// before those of the new instance start, because both have the same name in leases.
+// What a server gets from `createRegistry`, and the instance behind it, which recovery may replace.
 
-import { setMaxListeners } from "node:events";
 import type { BackupSource } from "@sampan/backup/source";
-import { type Env, errorMessage, IoError } from "@sampan/env";
-import type { Store } from "@sampan/kv/txn";
 import type { OpenLocalRepository } from "./content/repositories/local-repository.ts";
 import type { Distribution } from "./distribution/distribution.ts";
 import type { PieceLists } from "./distribution/piece-hashing.ts";
+import type { Renewable, Renewing } from "./features/recovery/renewal.ts";
 import type { Replication } from "./features/replication/replication.ts";
-import type { HttpHandler } from "./http/server.ts";
-import { type Epochs, epochsOf } from "./meta/epoch.ts";
-import { masterKeysOf } from "./meta/master-keys.ts";
 
-export interface Registry extends HttpHandler {
-  /** Resolves when the registry can handle requests. */
-  ready(): Promise<void>;
-  /** Runs the background tasks until the signal is aborted. */
-  run(signal: AbortSignal): Promise<void>;
-  /** Replaces `ready` and `run` in a process that serves only pulls, beside one that runs the rest. */
-  runForPulls(signal: AbortSignal): Promise<void>;
-  /** Returns a value that changes when the store may have lost commits. */
-  epoch(): string | null;
-  /** Checks a restarted or replaced database for lost commits. Until then, the store refuses it. */
-  acceptServer?(): Promise<void>;
+export interface Instance extends Renewable {
   /** Returns true if anonymous access is off. */
-  requiresLogin?(): Promise<boolean>;
-  /** Ends streaming responses. Call it before waiting for the last requests to finish. */
-  endStreams(): void;
-  /** Call it after the last request has finished. */
-  close(): Promise<void>;
+  requiresLogin(): Promise<boolean>;
   /** The /v2/ API without sockets, for tests and simulation. */
   readonly distribution: Distribution;
   /** Reads and writes a repository of this registry in process. */
@@ -45,159 +22,4 @@ export interface Registry extends HttpHandler {
   readonly pieceLists: PieceLists;
 }
 
-export interface Instance extends Omit<Registry, "epoch"> {
-  /** Stops writing the local files that the next instance takes over. */
-  releaseFiles(): void;
-}
-
-interface Generation {
-  readonly instance: Instance;
-  readonly retirement: AbortController;
-  /** Requests and runs in progress. A retired instance closes after the last. */
-  uses: number;
-  /** Set while requests have to wait for the instance. */
-  starting: Promise<void> | null;
-  closed?: Promise<void>;
-}
-
-/** `create` gets a view of the store that refuses writes once its instance has been replaced. */
-export function createRenewingRegistry<S extends Store>(
-  env: Env,
-  store: S,
-  create: (fenced: S) => Instance,
-): Registry {
-  const open = new Set<Generation>();
-  let current = begin();
-  let needsReady = false;
-
-  function begin(): Generation {
-    const retirement = new AbortController();
-    const instance = create(fence(store, retirement.signal));
-    const generation = { instance, retirement, uses: 0, starting: null };
-    open.add(generation);
-    return generation;
-  }
-
-  function close(generation: Generation): Promise<void> {
-    generation.closed ??= generation.instance.close().finally(() => open.delete(generation));
-    return generation.closed;
-  }
-
-  function use(generation: Generation): () => void {
-    generation.uses += 1;
-    return () => {
-      generation.uses -= 1;
-      if (generation.uses === 0 && generation !== current) close(generation).catch(logFailure);
-    };
-  }
-
-  function logFailure(error: unknown): void {
-    env.log.warn("a step of reloading the registry failed", { error: errorMessage(error) });
-  }
-
-  async function start(generation: Generation): Promise<void> {
-    await generation.instance.ready().catch(logFailure).finally(use(generation));
-    generation.starting = null;
-  }
-
-  epochsOf(store).onChange(() => {
-    const old = current;
-    if (old.closed !== undefined) return;
-    const release = use(old);
-    current = begin();
-    old.retirement.abort();
-    old.instance.endStreams();
-    old.instance.releaseFiles();
-    release();
-    // This is not awaited, because it uses the store, which waits for this step.
-    if (needsReady) current.starting = start(current);
-  });
-
-  async function runEach(method: "run" | "runForPulls", stop: AbortSignal): Promise<void> {
-    let generation: Generation;
-    do {
-      generation = current;
-      const signal = AbortSignal.any([stop, generation.retirement.signal]);
-      setMaxListeners(0, signal);
-      await generation.instance[method](signal)
-        .catch((error: unknown) => {
-          if (generation === current) throw error;
-          logFailure(error);
-        })
-        .finally(use(generation));
-    } while (generation !== current && !stop.aborted);
-  }
-
-  const handle: Registry["handle"] = (request, response, expectsContinue) => {
-    if (current.starting === null) {
-      response.on("close", use(current));
-      current.instance.handle(request, response, expectsContinue);
-      return;
-    }
-    void current.starting.then(() => {
-      if (!response.destroyed) handle(request, response, expectsContinue);
-    });
-  };
-
-  return {
-    handle,
-    isWorking: (request) =>
-      [...open].map(({ instance }) => instance.isWorking(request)).find((is) => is !== null) ??
-      null,
-    ready() {
-      needsReady = true;
-      return current.instance.ready().finally(use(current));
-    },
-    run: (signal) => runEach("run", signal),
-    runForPulls: (signal) => runEach("runForPulls", signal),
-    endStreams: () => current.instance.endStreams(),
-    close: async () => void (await Promise.all([...open].map(close))),
-    requiresLogin: async () => (await current.instance.requiresLogin?.()) ?? false,
-    epoch: () => epochsOf(store).current(),
-    localRepository: (name, actor) => current.instance.localRepository(name, actor),
-    distribution: forwardTo(() => current.instance.distribution),
-    backupSource: forwardTo(() => current.instance.backupSource),
-    replication: forwardTo(() => current.instance.replication),
-    pieceLists: forwardTo(() => current.instance.pieceLists),
-  };
-}
-
-/** Returns an object that a caller may keep. It has `own`, and otherwise the members of `target()`. */
-function forwardTo<T extends object>(target: () => T, own: object = {}): T {
-  return new Proxy(own as T, {
-    get(_, name) {
-      const holder = Object.hasOwn(own, name) ? own : target();
-      const member: unknown = Reflect.get(holder, name);
-      return typeof member === "function" ? member.bind(holder) : member;
-    },
-  });
-}
-
-/** Work that began before the loss must not store what it derived from lost records. */
-function fence<S extends Store>(store: S, retired: AbortSignal): S {
-  const transact: Store["transact"] = (body) =>
-    store.transact(async (transaction) => {
-      const value = await body(transaction);
-      if (retired.aborted) throw new IoError("unavailable", "the store may have lost commits");
-      return value;
-    });
-  const shared = epochsOf(store);
-  const epochs: Epochs = {
-    current: () => shared.current(),
-    uncheckedMs: () => shared.uncheckedMs(),
-    onBegin: (step) => shared.onBegin(until(retired, step)),
-    onChange: (step) => shared.onChange(until(retired, step)),
-  };
-  // A wrapper that copies this store gets only its own members.
-  return forwardTo(() => store, { transact, epochs, masterKeys: masterKeysOf(store) });
-}
-
-/** Forgets the step at the signal, so that its instance can be freed. */
-function until<Given extends unknown[]>(
-  signal: AbortSignal,
-  step: (...given: Given) => void | Promise<void>,
-): (...given: Given) => Promise<void> {
-  const steps = [step];
-  signal.addEventListener("abort", () => steps.pop(), { once: true });
-  return async (...given) => await steps[0]?.(...given);
-}
+export type Registry = Renewing<Instance>;

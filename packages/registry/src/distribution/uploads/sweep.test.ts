@@ -10,7 +10,7 @@ import type { BlobLocation } from "../../blobs/blobs.ts";
 import { createMemoryBlobs, type MemoryBlobs } from "../../blobs/memory.ts";
 import { createUpload, findUpload } from "../../content/uploads/uploads.ts";
 import { settleLoss } from "../../features/lost-commits/decision.ts";
-import { watchStores } from "../../features/lost-commits/index.ts";
+import { watchStores } from "../../features/lost-commits/stores.ts";
 import { install } from "../../features/system/installation.store.ts";
 import { runLoops } from "../../meta/loop-runner.ts";
 import { HashPool } from "./hash-pool.ts";

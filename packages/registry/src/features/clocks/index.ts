@@ -6,7 +6,6 @@ import type { Feature } from "../../management/feature.ts";
 import { clocksRoutes } from "./clocks.api.ts";
 
 export type { ReferenceClock } from "./reference.ts";
-export { watchClocks } from "./watch.ts";
 
 export function createClocksFeature({ clock }: Env): Feature {
   return {

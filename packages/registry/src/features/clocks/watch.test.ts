@@ -6,7 +6,8 @@ import { appendEvents, readHead } from "../../events/log.ts";
 import { outboxRows } from "../../events/tables.ts";
 import { type MetaWorld, withMeta } from "../../meta/testing/meta-world.ts";
 import { readClocks } from "./clocks.store.ts";
-import { type ReferenceClock, watchClocks } from "./index.ts";
+import type { ReferenceClock } from "./reference.ts";
+import { watchClocks } from "./watch.ts";
 
 const minute = 60_000;
 const hour = 60 * minute;

@@ -16,9 +16,9 @@ import { withSnapshot } from "../../meta/snapshot.ts";
 import { digestOf, type MetaWorld, repository, withMeta } from "../../meta/testing/meta-world.ts";
 import { countersMax } from "./commit-counters.ts";
 import { settleLoss } from "./decision.ts";
-import { watchStores } from "./index.ts";
 import { predatesLoss } from "./kept-blobs.ts";
-import { lostCommits } from "./lost-commits.health.ts";
+import { lostCommits, unstableStore } from "./lost-commits.health.ts";
+import { watchStores } from "./stores.ts";
 import { commitCounters } from "./tables.store.ts";
 import { epochLimit } from "./watch-state.core.ts";
 
@@ -388,7 +388,8 @@ for (const [timeline, begun] of [
 async function reachLimit({ env, start, server }: ReturnType<typeof createScene>) {
   const process = start();
   await process.runFor(2_000);
-  const isReported = async () => (await runChecks(env.clock, process.watchChecks)).length > 0;
+  const isReported = async () =>
+    (await runChecks(env.clock, bindChecks(process.watch, [unstableStore]))).length > 0;
   for (let count = 0; count < epochLimit.count; count += 1) {
     assert.equal(await isReported(), false);
     Object.assign(server, { id: `${server.id}+`, timeline: `${server.timeline}+` });

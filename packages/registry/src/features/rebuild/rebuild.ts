@@ -13,7 +13,7 @@ import { readEpoch } from "../../meta/epoch.ts";
 import { replay } from "../comparison/replay.ts";
 import { type EntryFilter, type Journal, openJournal } from "../journal/reader.ts";
 import { recordLoss } from "../lost-commits/decision.ts";
-import { enterEpoch } from "../lost-commits/entry.ts";
+import { enterEpoch } from "../lost-commits/stores.ts";
 import { projectRecords } from "../projects/tables.store.ts";
 import { putLoss as putPullLoss } from "../pulls/counters.store.ts";
 import { BlobTable } from "./blob-table.ts";

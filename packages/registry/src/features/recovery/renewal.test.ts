@@ -3,9 +3,9 @@ import { EventEmitter, once } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { test } from "node:test";
 import type { Store } from "@sampan/kv/txn";
-import { type Epochs, firstEpoch } from "./meta/epoch.ts";
-import { withMeta } from "./meta/testing/meta-world.ts";
-import { createRenewingRegistry, type Instance } from "./renewal.ts";
+import { type Epochs, firstEpoch } from "../../meta/epoch.ts";
+import { withMeta } from "../../meta/testing/meta-world.ts";
+import { type Renewable, renewing } from "./renewal.ts";
 
 test("a new epoch replaces the instance, which finishes its requests but cannot commit", () =>
   withMeta({}, async ({ env, calm }) => {
@@ -18,10 +18,10 @@ test("a new epoch replaces the instance, which finishes its requests but cannot 
     };
     const calls: string[] = [];
     const stores: Store[] = [];
-    const registry = createRenewingRegistry(env, Object.assign(calm, { epochs }), (store) => {
+    const registry = renewing(env, Object.assign(calm, { epochs }), (store) => {
       const number = stores.push(store);
       const note = (call: string) => void calls.push(`${call} ${number}`);
-      const instance: Partial<Instance> = {
+      const instance: Partial<Renewable> = {
         ready: () => env.clock.sleep(10).then(() => note("ready")),
         handle: () => note("handle"),
         endStreams: () => note("end streams"),
@@ -34,13 +34,14 @@ test("a new epoch replaces the instance, which finishes its requests but cannot 
           note("stopped");
         },
       };
-      return instance as Instance;
+      return { ...(instance as Renewable), number: () => number, part: { number } };
     });
     const request = () => {
       const response = new EventEmitter() as ServerResponse;
       registry.handle({} as IncomingMessage, response);
       return response;
     };
+    const { number, part } = registry;
     await registry.ready();
     const stop = new AbortController();
     const running = registry.run(stop.signal);
@@ -57,6 +58,7 @@ test("a new epoch replaces the instance, which finishes its requests but cannot 
       "stopped 1",
       "run 2",
     ]);
+    assert.deepEqual([number(), part.number], [2, 2]);
     const commits = await Promise.allSettled(stores.map((store) => store.transact(async () => {})));
     assert.deepEqual(
       commits.map(({ status }) => status),
