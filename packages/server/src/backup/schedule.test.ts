@@ -44,8 +44,8 @@ async function setUp() {
     const store = Object.assign(Object.create(shared) as Store, { transact, snapshot });
     const shown = { cron: "hourly", encrypted: false };
     const options = { destination: "/backups", cron: cron.value, shown };
-    const schedule = createBackupSchedule(process.env, { store, backUp }, options);
-    const ended = schedule.run(stopping.signal);
+    const schedule = createBackupSchedule(process.env, { store }, options);
+    const ended = schedule.run(backUp, stopping.signal);
     const stop = () => {
       stopping.abort();
       return world.drive(ended);

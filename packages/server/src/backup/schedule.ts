@@ -18,13 +18,14 @@ const leaseMarginMs = 60_000;
 
 export interface ScheduleDeps {
   readonly store: Store;
-  /** Makes one backup and returns fields for the log. Throws if it fails or is aborted. */
-  backUp(
-    signal: AbortSignal,
-  ): Promise<
-    Readonly<{ warning?: string; masterKey?: string | undefined; [field: string]: unknown }>
-  >;
 }
+
+/** Makes one backup and returns fields for the log. Throws if it fails or is aborted. */
+export type BackUp = (
+  signal: AbortSignal,
+) => Promise<
+  Readonly<{ warning?: string; masterKey?: string | undefined; [field: string]: unknown }>
+>;
 
 export interface ScheduleOptions {
   readonly destination: string;
@@ -34,7 +35,7 @@ export interface ScheduleOptions {
 }
 
 export interface BackupSchedule {
-  run(signal: AbortSignal): Promise<void>;
+  run(backUp: BackUp, signal: AbortSignal): Promise<void>;
   status(): Promise<ApiBackupSchedule>;
   /** Reads the shared state now instead of at the next poll. */
   wake(): void;
@@ -119,7 +120,12 @@ export function createBackupSchedule(
   }
 
   /** Runs one backup under the lease, and returns the change that records its result. */
-  async function attempt(holder: string, { request }: State, stopping: AbortSignal) {
+  async function attempt(
+    backUp: BackUp,
+    holder: string,
+    { request }: State,
+    stopping: AbortSignal,
+  ) {
     // A request that arrives during this backup needs another, because this one lacks the latest changes.
     const answered = (state: State): State =>
       state.request && state.request === request ? { ...state, request: null } : state;
@@ -130,7 +136,7 @@ export function createBackupSchedule(
     try {
       if (await mustWait()) return (state: State) => state;
       log.info("scheduled backup started");
-      const fields = await withAnySignal([stopping, ended.signal], deps.backUp);
+      const fields = await withAnySignal([stopping, ended.signal], backUp);
       const durationMs = Math.round(clock.monotonic() - sinceMs);
       log.info("scheduled backup finished", { ...fields, durationMs });
       timing.noteSuccess(sinceMs);
@@ -169,7 +175,7 @@ export function createBackupSchedule(
       return { ...shown, ...describeState(state, { destination, running, nextMs }) };
     },
     wake: () => woken.abort(),
-    async run(signal) {
+    async run(backUp, signal) {
       const pause = async (ms: number): Promise<boolean> => {
         const sleep = (until: AbortSignal) => sleepUnlessAborted(clock, Math.max(0, ms), until);
         await withAnySignal([signal, woken.signal], sleep);
@@ -189,7 +195,7 @@ export function createBackupSchedule(
           if (state.lease === null)
             waitMs = Math.min(pollMs, timing.nextAttemptMs(state) - clock.now());
           if (state.lease?.holder !== holder) continue;
-          const result = await attempt(holder, state, signal);
+          const result = await attempt(backUp, holder, state, signal);
           record = () => updateOwn(holder, (held) => ({ ...result(held), lease: null }));
           await record();
           record = null;

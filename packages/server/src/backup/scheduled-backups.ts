@@ -1,11 +1,10 @@
 // Validates the settings of scheduled backups, and connects the schedule to the registry.
 
 import { createBackup, createLookup, describeMissingBlobs, openDestination } from "@sampan/backup";
-import type { BackupLookup } from "@sampan/backup/source";
+import type { BackupLookup, BackupSource } from "@sampan/backup/source";
 import { type Env, err, ok, type Result } from "@sampan/env";
 import { memoryBudget } from "@sampan/env/memory";
 import type { Store } from "@sampan/kv/txn";
-import type { Registry } from "@sampan/registry";
 import { type CronExpression, parseCron } from "@sampan/registry/jobs";
 import {
   type BackupAccess,
@@ -27,10 +26,10 @@ import { type BackupSchedule, createBackupSchedule } from "./schedule.ts";
 export interface ScheduledBackupDeps {
   readonly config: Config;
   readonly store: Store;
-  readonly registry: Pick<Registry, "backupSource">;
 }
 
-export interface ScheduledBackups extends BackupSchedule {
+export interface ScheduledBackups extends Omit<BackupSchedule, "run"> {
+  run(source: BackupSource, signal: AbortSignal): Promise<void>;
   openLookup(): Promise<BackupLookup>;
 }
 
@@ -40,7 +39,7 @@ export interface ScheduledBackups extends BackupSchedule {
  */
 export async function openScheduledBackups(
   env: Env,
-  { config, store, registry }: ScheduledBackupDeps,
+  { config, store }: ScheduledBackupDeps,
   location: BackupLocation,
 ): Promise<Result<ScheduledBackups, string>> {
   const cron = parseSchedule(config.backupSchedule, env.clock.now());
@@ -69,12 +68,11 @@ export async function openScheduledBackups(
   );
   if (!passphrases.ok) return passphrases;
 
-  const backUp = async (signal: AbortSignal) => {
+  const backUp = async (source: BackupSource, signal: AbortSignal) => {
     const [latest = null] = await passphrases.value.latest();
     const options = { passphrase: latest, keep: config.backupKeep };
     const destination = await openDestination(env, place.value);
     try {
-      const source = registry.backupSource;
       const created = await withinBudget(
         memoryBudget(env),
         { source, destination },
@@ -102,8 +100,14 @@ export async function openScheduledBackups(
     encrypted: passphrase !== null,
     ...(keep !== null && { keep }),
   };
+  const schedule = createBackupSchedule(
+    env,
+    { store },
+    { destination: name, cron: cron.value, shown },
+  );
   return ok({
-    ...createBackupSchedule(env, { store, backUp }, { destination: name, cron: cron.value, shown }),
+    ...schedule,
+    run: (source, signal) => schedule.run((until) => backUp(source, until), signal),
     async openLookup() {
       const [latest = null] = await passphrases.value.latest();
       return createLookup(env, await openDestination(env, place.value), latest);

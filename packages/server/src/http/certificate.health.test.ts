@@ -19,7 +19,7 @@ test("an expiring certificate is a finding until its successor is served", async
     replace() {},
   });
   async function shownOn(date: string): Promise<string> {
-    const deps = { clock: { now: () => Date.parse(date) }, certificate: () => reload };
+    const deps = { clock: { now: () => Date.parse(date) }, certificate: reload };
     return (await certificateExpiry.run(deps, t.signal))[0]?.message ?? "";
   }
   assert.match(await shownOn("2019-12-01"), /not valid before/);

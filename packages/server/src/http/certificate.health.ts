@@ -12,7 +12,7 @@ const noticeShare = 1 / 5;
 export interface CertificateDeps {
   readonly clock: Pick<Clock, "now">;
   /** Returns null if TLS is off. */
-  readonly certificate: () => CertificateReload | null;
+  readonly certificate: CertificateReload | null;
 }
 
 export const certificateExpiry: HealthCheck<CertificateDeps> = {
@@ -25,7 +25,7 @@ export const certificateExpiry: HealthCheck<CertificateDeps> = {
   remedy: "Replace the files of the certificate and its key.",
   isLocal: true,
   run({ clock, certificate }) {
-    const served = certificate()?.served();
+    const served = certificate?.served();
     if (served === undefined) return [];
     const { validFrom, validTo } = new X509Certificate(served.pem);
     const [fromMs, toMs, nowMs] = [Date.parse(validFrom), Date.parse(validTo), clock.now()];

@@ -13,7 +13,6 @@ import { type DiskDeps, diskChecks } from "../storage/disk.health.ts";
 import { measureDisks } from "../storage/disk-usage.ts";
 import type { Records } from "../storage/records.ts";
 import { storesChecks } from "../storage/stores.health.ts";
-import type { RunningSupernode } from "../supernode/running-supernode.ts";
 import { memoryBudgetSpent } from "./memory.health.ts";
 import { unusedLocation } from "./registry-life.ts";
 
@@ -23,10 +22,8 @@ export interface RegistryHealthDeps {
   readonly records: Records;
   readonly blobs: BlobStore;
   readonly blobState: BlobStoreState;
-  /** Returns null if TLS is off. */
-  readonly certificate: () => CertificateReload | null;
-  /** Returns null if no supernode is running. */
-  readonly supernode: () => RunningSupernode | null;
+  /** Null if TLS is off. */
+  readonly certificate: CertificateReload | null;
 }
 
 export function listServerChecks(env: NodeEnv, deps: RegistryHealthDeps): HealthCheck[] {

@@ -17,25 +17,22 @@ import type { RunningSupernode } from "../supernode/running-supernode.ts";
 interface InfrastructureDeps {
   readonly records: Records;
   readonly outcomes: RequestOutcomes;
-  /** The port and the supernode of this process, which start after the registry. */
-  readonly running: () => {
-    readonly listen?: Address;
-    readonly supernode: RunningSupernode | null;
-  };
+  /** The bound address of the registry's port. */
+  readonly listen: Address;
+  /** Returns null while no supernode runs in this process. */
+  readonly supernode: () => RunningSupernode | null;
 }
 
 export async function linkInfrastructure(
   env: NodeEnv,
   { config, version }: { readonly config: Config; readonly version: string },
-  { records, outcomes, running }: InfrastructureDeps,
+  { records, outcomes, listen, supernode }: InfrastructureDeps,
 ) {
   const urls = config.supernodeUrls;
   const token = urls.length === 0 ? ok(null) : await followPreheatToken(env, config);
   if (!token.ok) return token;
   const remote = token.value && { urls, readToken: token.value };
 
-  const supernode = () => running().supernode;
-  const listen = () => running().listen ?? config.listen;
   const history = createRegistryHistory(env, {
     records,
     outcomes,
@@ -46,7 +43,7 @@ export async function linkInfrastructure(
     version,
     history: history.sources,
     isOwnName(name: string): boolean {
-      ownNames ??= ownNamesHere(config, listen());
+      ownNames ??= ownNamesHere(config, listen);
       return ownNames.has(name);
     },
     ...(remote && { remoteSupernodes: remote }),
@@ -61,12 +58,12 @@ export async function linkInfrastructure(
     swarmKeys: createSwarmKeys(env, infrastructure),
     swarm: createPreheatSwarm(config, () => {
       const builtIn = supernode();
-      return builtIn && { preheater: builtIn.preheat, listen: listen() };
+      return builtIn && { preheater: builtIn.preheat, listen };
     }),
     jobPorts: {
       remote,
       builtIn: () => supernode()?.jobPort ?? null,
-      registryName: () => registryName(config, listen()),
+      registryName: () => registryName(config, listen),
     },
   });
 }

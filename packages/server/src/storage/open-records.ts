@@ -6,36 +6,42 @@ import { planMemory } from "../config/memory.ts";
 import type { DataDirectoryOptions } from "../data-directory/data-directory.ts";
 import { traceStore } from "../tracing/store.ts";
 import { openLocalStore } from "./local-store.ts";
-import { patientWhile } from "./patient-store.ts";
+import { patientUntil } from "./patient-store.ts";
 import type { Records } from "./records.ts";
 
 interface OpenOptions {
   readonly data: DataDirectoryOptions;
   readonly config: Config;
   readonly signal?: AbortSignal;
-  /** While this returns true, each call waits for a shared store as the opening does. */
-  readonly isStarting?: () => boolean;
+  /** Until `stopRetrying`, each call waits for a shared store as the opening does. */
+  readonly retriesCalls?: boolean;
+}
+
+export interface OpenRecords extends Records {
+  /** Call it when the start is over. Clients and background loops retry for themselves. */
+  stopRetrying(): void;
 }
 
 /** The error is one line for the operator. */
 export async function openRecords(
   env: Env,
   options: OpenOptions,
-): Promise<Result<Records, string>> {
+): Promise<Result<OpenRecords, string>> {
   const opened = await openUntraced(env, options);
   if (!opened.ok) return opened;
-  const { config, signal, isStarting } = options;
+  const { config, signal, retriesCalls = false } = options;
   const isDatabase = config.store !== null && "url" in config.store;
   let { store } = opened.value;
-  if (config.store !== null && isStarting !== undefined) {
+  const started = new AbortController();
+  if (config.store !== null && retriesCalls) {
     const kind = isDatabase ? "database" : "cluster";
-    store = patientWhile(env, store, isStarting, { kind, waitMs: config.storeWait, signal });
+    store = patientUntil(env, store, started.signal, { kind, waitMs: config.storeWait, signal });
   }
   if (env.tracer !== undefined) {
     const shared = isDatabase ? "postgresql" : "tikv";
     store = traceStore(env.tracer, store, config.store === null ? "rocksdb" : shared);
   }
-  return ok({ ...opened.value, store });
+  return ok({ ...opened.value, store, stopRetrying: () => started.abort() });
 }
 
 async function openUntraced(env: Env, options: OpenOptions): Promise<Result<Records, string>> {

@@ -43,20 +43,20 @@ export function patientBucket({ store, blobs, claims }: ClaimDeps, retry: Retry)
   };
 }
 
-export function patientWhile(
+export function patientUntil(
   env: Env,
   store: RecordStore,
-  isStarting: () => boolean,
+  started: AbortSignal,
   wait: StoreWait,
 ): RecordStore {
   const retry = <T>(call: () => Promise<T>) =>
-    isStarting() ? retryUntilUp(env, wait, call) : call();
+    started.aborted ? call() : retryUntilUp(env, wait, call);
   return {
     ...store,
     // A transaction that throws has not committed.
     transact: (body) => retry(() => store.transact(body)),
     snapshot(at, options) {
-      if (!isStarting()) return store.snapshot(at, options);
+      if (started.aborted) return store.snapshot(at, options);
       return retry(() => store.snapshot(at, options)).then((snapshot) =>
         overriding(snapshot, {
           get: (key) => retry(() => snapshot.get(key)),

@@ -48,8 +48,7 @@ export async function runWorker(
   try {
     const path = role.dataDirectory;
     const data = { path, version, create: "nothing", isHeldByParent: true } as const;
-    let hasStarted = false;
-    const records = await openRecords(env, { data, config, signal, isStarting: () => !hasStarted });
+    const records = await openRecords(env, { data, config, signal, retriesCalls: true });
     if (!records.ok) return records;
     closers.add("store", () => records.value.close());
     const { directory, store } = records.value;
@@ -58,7 +57,7 @@ export async function runWorker(
     const opened = await openBlobStore(env, { records: records.value, config, signal });
     if (!opened.ok) return opened;
     closers.add("blobs", async () => opened.value.close());
-    hasStarted = true;
+    records.value.stopRetrying();
     const { blobs, watch } = opened.value;
     const instance = `${records.value.instance}/${role.worker}`;
     const options = registryOptions({ config, version }, { directory, instance }, role.worker);
