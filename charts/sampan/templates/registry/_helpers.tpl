@@ -135,6 +135,8 @@ store-client:
 {{- $secrets := include "sampan.registry.secrets" . | fromYaml -}}
 {{- /* Sampan creates the subdirectory with mode 0700, apart from the volume's lost+found. */ -}}
 data: /var/lib/sampan/data
+{{- /* A snapshot of the volume or the database in another namespace or release is noticed by this name. */}}
+deploymentName: {{ printf "%s/%s" .Release.Namespace (include "sampan.fullname" .) | quote }}
 listen: ":8080"
 adminListen: ":8081"
 insecureListen: true

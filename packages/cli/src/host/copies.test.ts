@@ -149,6 +149,18 @@ test("copies and moves of a data directory", async (t) => {
     await production.stop();
   });
 
+  // The same directory has the path, inode numbers and creation times of a snapshot.
+  await t.test("a snapshot of a stopped original in another deployment only adds", async () => {
+    const before = await digestAt(replica, "stable");
+    const snapshot = await start("production", { SAMPAN_DEPLOYMENT_NAME: "staging" });
+    await push(snapshot, "stable", "snapshot");
+    await replicate(snapshot, "after-snapshot");
+    assert.equal(await digestAt(replica, "stable"), before);
+    assert.match((await backUp(snapshot)).err, /no old backups were removed: on hold/);
+    assert.match((await command(snapshot, "doctor")).out, /new storage location.*store connect/s);
+    await snapshot.stop();
+  });
+
   await t.test("a restore that was confirmed at once overwrites", async () => {
     const replacement = await start("replacement");
     await replicate(replacement, "stable", "replacement");

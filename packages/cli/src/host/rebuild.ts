@@ -30,7 +30,7 @@ export function addRebuild(store: Command, terminal: Terminal): void {
     .option("--json", "print JSON")
     .addHelpText("after", examples)
     .action((options: RebuildOptions) => runRebuild(terminal, options));
-  addSettings(rebuild, [...targetSettingNames, "blobsTakeOver"]);
+  addSettings(rebuild, [...targetSettingNames, "blobsTakeOver", "deploymentName"]);
 }
 
 const examples = `

@@ -38,6 +38,7 @@ const groups: readonly (readonly [heading: string, names: readonly (Name | RegEx
       "trashRetention",
       "sparseIndexes",
       "disconnected",
+      "deploymentName",
       /^advisory/,
     ],
   ],

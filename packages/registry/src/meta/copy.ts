@@ -20,8 +20,10 @@ export interface Copy {
 
 export interface KnownLocation {
   readonly fingerprint: string;
-  /** The addresses that led to the store. Null if none is recorded. */
-  readonly stores: readonly string[] | null;
+  /** The addresses that led to the store. */
+  readonly stores: readonly string[];
+  /** The IDs of the deployments that used it. */
+  readonly deployments: readonly string[];
 }
 
 const unreadable: Copy = { kind: "found" };

@@ -13,7 +13,7 @@ export {
 } from "../features/backup/schedule.store.ts";
 export { readConfiguration } from "../features/configuration/configuration.store.ts";
 export { connect, dismissMove, judgeStore } from "../features/copies/copies.store.ts";
-export type { StoreLocation } from "../features/copies/whereabouts.core.ts";
+export type { StoreLocation } from "../features/copies/location.core.ts";
 export type { Project } from "../features/projects/projects.store.ts";
 export { createProject, findProject } from "../features/projects/projects.store.ts";
 export { readQuotas, setQuota } from "../features/quotas/quotas.store.ts";

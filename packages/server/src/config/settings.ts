@@ -21,6 +21,7 @@ import {
   hostOrNetwork,
   httpUrl,
   type Kind,
+  line,
   listOf,
   networks,
   orAny,
@@ -198,6 +199,13 @@ export const settings = {
       "Mark this installation as a copy, such as one for staging. It then replicates nothing, sends " +
       "no webhooks, makes no scheduled backups and deletes no blobs. The metadata store remembers " +
       "this until `sampan store connect`.",
+  }),
+  deploymentName: optional(line({ max: 256, allowed: "a name, such as production" }), {
+    absent: "the machine's identity, outside containers",
+    description:
+      "Name of this deployment, such as `production`. A metadata store that last ran under another " +
+      "name may be a copy, so it overwrites and deletes nothing elsewhere until `sampan store connect`. " +
+      "Give all registries of one store the same name.",
   }),
   advisoryFeed: setting(orOff(feedLocation), {
     default: "https://osv-vulnerabilities.storage.googleapis.com",

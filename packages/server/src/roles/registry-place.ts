@@ -10,11 +10,11 @@ import type { Records } from "../storage/records.ts";
 const addressesMax = 3;
 
 export async function describePlace(config: Config, records: Records): Promise<Arrival> {
-  const { store, fingerprint, isShared } = await locateStore(records);
+  const { store, deployment, fingerprint, isShared } = await locateStore(records, config);
   const urls = hostsOf(config).map((host) =>
     localUrl({ ...config.listen, host }, schemeOf(config)),
   );
-  const place = { host: hostname(), store, urls, externalUrl: config.externalUrl };
+  const place = { host: hostname(), store, deployment, urls, externalUrl: config.externalUrl };
   return { place, fingerprint, isShared };
 }
 

@@ -12,8 +12,9 @@
 //
 // The verdict on copies (`judgeStore`) comes first. In a store that may be a copy, it makes the earlier
 // claims foreign, until an administrator confirms the move. A copy whose original has started since finds
-// its claim gone, and is refused. A disk snapshot replaces the claim; a running original then writes a new
-// one, and a stopped one is refused. A promoted standby that lacks the last claim leaves it in place.
+// its claim gone, and is refused. A disk snapshot at the original's location replaces the claim; a running
+// original then writes a new one, and a stopped one is refused. A promoted standby that lacks the last
+// claim leaves it in place.
 
 import { type Env, err, errorMessage, type Gauge, IoError, ok, type Result } from "@sampan/env";
 import { runPeriodically, waitAtMost } from "@sampan/env/async";

@@ -287,7 +287,7 @@ async function describeClaimant(
 ): Promise<ClaimOptions> {
   return {
     ...where,
-    location: await locateStore(records),
+    location: await locateStore(records, config),
     isDisconnected: config.disconnected,
     timeline: records.database?.timeline ?? undefined,
     takeOverCode: config.blobsTakeOver,

@@ -30,11 +30,17 @@ async function databaseWorld(t: TestContext) {
       aheadMs += ms;
     },
     async startAt(database: string, store: Store, more: Partial<ClaimOptions> = {}) {
-      const location = { ...sharedClaimant.location, store: database };
+      const location = { ...sharedClaimant.location, store: database, ...more.location };
       const claimant = { ...sharedClaimant, location, ...more };
       const held = await claimBlobs(env, { store, blobs, claims }, claimant);
       if (!held.ok) throw new Error(held.error);
-      const place = { host: "host", store: database, urls: [], externalUrl: null };
+      const place = {
+        host: "host",
+        store: database,
+        deployment: location.deployment,
+        urls: [],
+        externalUrl: null,
+      };
       await searchForOriginal(env, store, { ...location, place });
       return held.value;
     },
@@ -53,6 +59,17 @@ test("a physical clone deletes nothing, and its stopped original starts again", 
     equal(await staging.mayDelete(), false);
   }
   equal(await (await startAt("production", store)).mayDelete(), false);
+});
+
+test("a snapshot in another deployment deletes nothing of its stopped original", async (t) => {
+  const { clone, newStore, pass, startAt } = await databaseWorld(t);
+  const store = await newStore();
+  await startAt("db", store);
+  const location = { ...sharedClaimant.location, deployment: ["staging"] };
+  const staging = await startAt("db", await clone(store), { location });
+  pass(reclaimMs);
+  equal(await staging.mayDelete(), false);
+  equal(await (await startAt("db", store)).mayDelete(), false);
 });
 
 test("a running original renews its claim before a confirmed clone may delete", async (t) => {

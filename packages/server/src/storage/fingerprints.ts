@@ -1,22 +1,65 @@
-// Tells a data directory and a metadata store from their copies, unless a copy is physical.
+// Finds the location of a data directory and of a metadata store, by which a copy is noticed.
 
-import { realpath, stat } from "node:fs/promises";
+import { hash } from "node:crypto";
+import { existsSync } from "node:fs";
+import { readdir, readFile, realpath, stat } from "node:fs/promises";
 import { join } from "node:path";
 import type { StoreLocation } from "@sampan/registry/meta";
+import type { Config } from "../config/config.ts";
 import type { Records } from "./records.ts";
 
+/** The ID of every deployment that cannot be identified. */
+const unidentified = [""];
+/** Such an address leads to another database on each machine. `%2F` begins the path of a socket. */
+const localDatabase = /^postgres:\/\/(?:localhost:|127\.|\[::1\]|%2F)/;
+/** A container can move to another host with its storage, and WSL gets a new network card at each boot. */
+const containerMarks = [".dockerenv", "run/.containerenv", "run/WSL"];
+
+/** `root` is the root of the machine's filesystem. */
 export async function locateStore(
   records: Pick<Records, "directory" | "sharedBy" | "fingerprint" | "database">,
+  { deploymentName }: Pick<Config, "deploymentName">,
+  root = "/",
 ): Promise<StoreLocation> {
   const { path } = records.directory;
+  const named = deploymentName === null ? null : [deploymentName];
   // A copy of a file has a new creation time. A rename, a new mount or a new device number keeps it.
   const format = await stat(join(path, "FORMAT"), { bigint: true });
   const directory = {
     fingerprint: format.birthtimeNs > 0n ? `created ${format.birthtimeNs}` : `inode ${format.ino}`,
     store: await realpath(path),
+    deployment: named ?? (await identifyMachine(root)),
   };
   if (records.sharedBy === null) return { ...directory, directory, isShared: false };
   // The members of a cluster change without a move, and its fingerprint is its ID.
   const store = records.database?.address ?? "cluster";
-  return { fingerprint: records.fingerprint ?? records.sharedBy, store, directory, isShared: true };
+  // Machines come and go around a store that runs elsewhere.
+  const deployment = localDatabase.test(store) ? directory.deployment : (named ?? unidentified);
+  const fingerprint = records.fingerprint ?? records.sharedBy;
+  return { fingerprint, store, deployment, directory, isShared: true };
+}
+
+/**
+ * Returns an ID for each network card. A cloned machine often keeps its machine ID and its host name, but
+ * gets new hardware addresses. Addresses that are random or that software has set may change at a reboot.
+ */
+async function identifyMachine(root: string): Promise<readonly string[]> {
+  const read = (path: string): Promise<string> =>
+    readFile(join(root, path), "utf8").then(
+      (text) => text.trim(),
+      () => "",
+    );
+  const has = (path: string): boolean => existsSync(join(root, path));
+  const machine = await read("etc/machine-id");
+  const isPod = process.env["KUBERNETES_SERVICE_HOST"] !== undefined;
+  if (machine === "" || isPod || containerMarks.some(has)) return unidentified;
+  const cards: string[] = [];
+  for (const name of await readdir(join(root, "sys/class/net")).catch(() => [])) {
+    const card = `sys/class/net/${name}`;
+    const isPermanent = has(`${card}/device`) && (await read(`${card}/addr_assign_type`)) === "0";
+    if (isPermanent) cards.push(await read(`${card}/address`));
+  }
+  // The machine ID is confidential.
+  const idOf = (card: string): string => hash("sha256", `${machine} ${card}`, "hex").slice(0, 16);
+  return (cards.length > 0 ? cards.sort() : [""]).map(idOf);
 }

@@ -34,7 +34,8 @@ test("a recovery takes over a bucket only after its owner has stopped", async ()
     location: {
       fingerprint,
       store: "db",
-      directory: { fingerprint, store: "/data" },
+      deployment: [""],
+      directory: { fingerprint, store: "/data", deployment: [""] },
       isShared: true,
     },
   });

@@ -91,7 +91,7 @@ export class Installation {
     this.#starts += 1;
     const process = this.#world.process(`${name}-${this.#starts}`);
     process.jumpWallClock(this.#clockErrorsMs.get(name) ?? 0);
-    const env = { ...process.env, network: this.#network(process.env, name) };
+    const env = { ...process.env, network: this.network(process.env, name) };
     const store = database.connect();
     const deps = plant(this.#parts.without, { store, blobs });
     const registry = createRegistry(env, deps, { ...registryOptions, instance: name });
@@ -100,6 +100,11 @@ export class Installation {
     Promise.race([killed, registry.run(new AbortController().signal)]).catch((error: unknown) =>
       this.#parts.problem(`${name} failed: ${String(error)}`),
     );
+  }
+
+  /** Returns a store for a command that runs before a registry does. */
+  connect(database: Database): Store {
+    return plant(this.#parts.without, { store: database.connect(), blobs: this.blobs }).store;
   }
 
   async kill(name: RegistryName): Promise<void> {
@@ -146,9 +151,14 @@ export class Installation {
   }
 
   /** Sends a request to the management API until it succeeds. */
-  async api(method: string, path: string, json?: object): Promise<Answer> {
+  async api(
+    method: string,
+    path: string,
+    json?: object,
+    name: RegistryName | "any" = "any",
+  ): Promise<Answer> {
     const answer = await withRetries(this.#world.env.clock, `${method} ${path}`, () =>
-      this.#call("any", ({ registry }) => sendToApi(registry, method, path, json)),
+      this.#call(name, ({ registry }) => sendToApi(registry, method, path, json)),
     );
     assert(answer.status < 300, `${method} ${path} is refused: ${answer.body}`);
     return answer;
@@ -171,14 +181,22 @@ export class Installation {
     return life === undefined ? null : Promise.race([life.killed, body(life)]);
   }
 
-  #network(env: Env, from: string): HttpClient {
+  /** Each registry is also reached under its name, for requests to the management API. */
+  network(env: Env, from: string): HttpClient {
     const network = new Network(this.#world.env, async () => undefined);
     const toReplica = network.client(env, from, [this.#replica]);
     return {
       send: async (request) => {
-        if (request.url.hostname !== "webhook") {
+        const { hostname, pathname, search } = request.url;
+        if (hostname === "replica") {
           if (this.isReplicaReachable) return toReplica.send(request);
           throw new IoError("unreachable", "the replica is down");
+        }
+        if (hostname !== "webhook") {
+          const life = this.#lives.get(hostname as RegistryName);
+          if (life === undefined) throw new IoError("unreachable", `${hostname} is down`);
+          const path = pathname.replace("/api/v2.0/", "") + search;
+          return responseOf(await sendToApi(life.registry, request.method, path));
         }
         if (!this.isWebhookReachable) throw new IoError("unreachable", "the target is down");
         for await (const body of request.body?.open() ?? []) this.deliveries.push(String(body));

@@ -1,14 +1,16 @@
 // The faults that `--without` plants between a registry and its stores.
 
-import { type Reader, type Store, StoreError } from "@sampan/kv/txn";
+import { type Key, type Reader, type Store, StoreError } from "@sampan/kv/txn";
 import type { BlobStore } from "@sampan/registry/blobs";
 import { overriding } from "@sampan/registry/blobs/overriding";
+import { copyRecord } from "@sampan/registry/meta";
 import { isDamageMark, isProcessMark } from "@sampan/registry/recovery/testing";
 
 export const plantedFaults = {
   epochs: "a registry does not notice that the store has lost commits",
   witnesses: "the blob store keeps no evidence of commits for a restarted registry",
   "damage-marks": "a damaged blob is not marked",
+  "copy-verdict": "a restored or copied store is not marked as a possible copy",
 };
 
 interface Stores {
@@ -19,7 +21,8 @@ interface Stores {
 export function plant(fault: string | null, { store, blobs }: Stores): Stores {
   if (fault === "epochs") return { store: withoutEvidence(store), blobs };
   if (fault === "witnesses") return { store, blobs: withoutWitnesses(blobs) };
-  if (fault === "damage-marks") return { store: withoutDamageMarks(store), blobs };
+  if (fault === "damage-marks") return { store: withoutPuts(store, isDamageMark), blobs };
+  if (fault === "copy-verdict") return { store: withoutPuts(store, isVerdict), blobs };
   return { store, blobs };
 }
 
@@ -48,12 +51,14 @@ function withoutWitnesses(blobs: BlobStore): BlobStore {
   return overriding(blobs, { sideFiles });
 }
 
-function withoutDamageMarks(store: Store): Store {
+const isVerdict = (key: Key): boolean => Buffer.compare(key, copyRecord.key(null)) === 0;
+
+function withoutPuts(store: Store, isDropped: typeof isDamageMark): Store {
   return overriding(store, {
     transact: (body) =>
       store.transact((inner) => {
         const put: typeof inner.put = (key, value) => {
-          if (!isDamageMark(key, value)) inner.put(key, value);
+          if (!isDropped(key, value)) inner.put(key, value);
         };
         return body(overriding(inner, { put }));
       }),

@@ -13,6 +13,7 @@ const cases = [
   { without: "epochs", only: [1], problem: /given out twice/ },
   { without: "witnesses", only: [1], problem: /store-lost-commits is missing/ },
   { without: "damage-marks", only: [4], problem: /known to be altered is served/ },
+  { without: "copy-verdict", only: [5], problem: /overwritten the replica without a confirmation/ },
 ];
 
 for (const { without, only, problem } of cases) {

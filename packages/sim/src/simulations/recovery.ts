@@ -18,7 +18,8 @@ import { sendToApi } from "../workloads/api-client.ts";
 
 export const recovery: Simulation = {
   name: "recovery",
-  summary: "two registries whose store loses commits, and whose blobs are lost or altered",
+  summary:
+    "two registries whose store loses commits or is copied, and whose blobs are lost or altered",
   checks: plantedFaults,
   prepare: async (without) => {
     const installed = await installWithApi();
@@ -53,7 +54,7 @@ async function runRecovery(
   if (parts.faults.plan("copy")) planned.push({ type: "copy", run: startCopy, order: 1 });
   world.expectError(/the connection to the database broke|may have lost commits/);
   world.expectError(/damaged|read blob \S+: not found/);
-  await installation.setUp();
+  await installation.setUp({ replicate_deletion: true });
   for (const { type, run } of planned) {
     if (problems.length > 0) break;
     parts.faults.add(type);

@@ -16,13 +16,12 @@ import { withSnapshot } from "../../meta/snapshot.ts";
 import { json, table } from "../../meta/table.ts";
 import { renewIncarnation } from "../backup/origin.store.ts";
 import { proofOf } from "./challenge.core.ts";
+import { isAt, type StoreLocation } from "./location.core.ts";
 import {
   type Arrival,
   afterArrival,
-  isAt,
   isKnown,
   type Keys,
-  type StoreLocation,
   type Whereabouts,
 } from "./whereabouts.core.ts";
 
@@ -58,7 +57,9 @@ async function findMove(reader: Reader, location: StoreLocation): Promise<KnownL
   const known = await whereabouts.get(reader, null);
   const fingerprint = known?.fingerprint ?? (await findBlobOwnership(reader))?.current?.fingerprint;
   if (fingerprint === undefined) return null;
-  const from = { fingerprint, stores: known?.places.map(({ store }) => store) ?? null };
+  const places = known?.places ?? [];
+  const stores = places.map(({ store }) => store);
+  const from = { fingerprint, stores, deployments: places.flatMap((at) => at.deployment ?? []) };
   return isAt(from, location) ? null : from;
 }
 
@@ -85,7 +86,8 @@ export async function judgeStore(
     const { from, before } = found;
     const nowMs = env.clock.now();
     if (from !== null) {
-      const place = { host: "", store: location.store, urls: [], externalUrl: null };
+      const { store, deployment } = location;
+      const place = { host: "", store, deployment, urls: [], externalUrl: null };
       const known = await whereabouts.get(transaction, null);
       const next = afterArrival(known, { ...location, place }, { fresh: freshKeys(env), nowMs });
       whereabouts.put(transaction, null, next);

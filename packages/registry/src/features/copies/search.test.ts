@@ -31,14 +31,15 @@ import { searchMs } from "./whereabouts.core.ts";
 interface Start {
   readonly fingerprint?: string;
   readonly database?: string;
+  readonly deployment?: readonly string[];
   readonly url?: string;
   readonly externalUrl?: string;
   readonly isDisconnected?: boolean;
 }
 
-function locationOf({ fingerprint = "first", database = "db" }: Start) {
-  const directory = { fingerprint: "directory", store: "/data" };
-  return { fingerprint, store: database, directory, isShared: true };
+function locationOf({ fingerprint = "first", database = "db", deployment = ["one"] }: Start) {
+  const directory = { fingerprint: "directory", store: "/data", deployment };
+  return { fingerprint, store: database, deployment, directory, isShared: true };
 }
 
 function createSites() {
@@ -93,7 +94,13 @@ function createSites() {
       const { url = `http://${host}`, externalUrl = null } = given;
       const location = locationOf(given);
       await judgeStore(env, store, location, { isDisconnected: given.isDisconnected ?? false });
-      const place = { host, store: location.store, urls: [url], externalUrl };
+      const place = {
+        host,
+        store: location.store,
+        deployment: location.deployment,
+        urls: [url],
+        externalUrl,
+      };
       const search = await searchForOriginal(env, store, { ...location, place });
       listening.set(url, store);
       const stopping = new AbortController();
@@ -127,6 +134,7 @@ function scenario(
 const moves: Record<string, Start> = {
   "a dump": { fingerprint: "second" },
   "a physical clone of the database": { database: "staging" },
+  "a disk snapshot in another deployment": { deployment: ["two"] },
 };
 
 for (const [name, given] of Object.entries(moves)) {
@@ -145,6 +153,31 @@ for (const [name, given] of Object.entries(moves)) {
     assert.deepEqual(sites.requests, []);
   });
 }
+
+scenario("a machine may gain and lose network cards, one at a time", async (sites, store) => {
+  for (const deployment of [["a"], ["a", "b"], ["b"]]) {
+    await (await sites.start(store, "host", { deployment }))();
+  }
+  assert.deepEqual(await sites.settled(store), ["acts"]);
+});
+
+scenario("a record of release 0.6.0 adopts the first deployment", async (sites, store) => {
+  const place = { host: "host", store: "db", urls: ["http://host"], externalUrl: null };
+  await searchForOriginal(sites.env, store, { ...locationOf({}), place });
+  await (await sites.start(store, "host"))();
+  const copy = await sites.clone(store);
+  await sites.start(copy, "host", { deployment: ["two"] });
+  assert.deepEqual(await sites.settled(store, copy), ["acts", "moved"]);
+});
+
+scenario("two deployments may share one store", async (sites, store) => {
+  const other = { deployment: ["two"] };
+  await sites.start(store, "a");
+  await (await sites.start(store, "b", other))();
+  assert.equal(await dismissMove(store, locationOf({})), true);
+  await sites.start(store, "rescheduled", other);
+  assert.deepEqual(await sites.settled(store), ["acts"]);
+});
 
 scenario("a disk snapshot finds its original at the start", async (sites, original) => {
   await sites.start(original, "production");

@@ -1,38 +1,17 @@
-// Decides whether a store is where it was, and whom a registry asks if only its own address is new.
+// Records where a store's registries run, and decides whom a registry asks if only its own address is new.
 //
 // A store gives up its random `placeKey` when a registry starts at a new address. A registry that still has
 // such a key runs on another store, and has stayed where this one has left, so it is the original. The
 // registries of one store read the same key, and never take each other for the original.
 
-/** Where a starting process has found its store. */
-export interface Location {
-  /** Differs between a store and a copy of it, unless the copy is physical. */
-  readonly fingerprint: string;
-  /** The address of the database, the data directory of an embedded store, or `cluster`. */
-  readonly store: string;
-}
-
-export interface StoreLocation extends Location {
-  /** The data directory. After `kv adopt`, it shows that the cluster is the former embedded store. */
-  readonly directory: Location;
-  /** True if other registries may use the same store. */
-  readonly isShared: boolean;
-}
-
-export function isAt(
-  known: { readonly fingerprint: string; readonly stores: readonly string[] | null },
-  location: StoreLocation,
-): boolean {
-  return [location, location.directory].some(
-    ({ fingerprint, store }) =>
-      fingerprint === known.fingerprint && (known.stores?.includes(store) ?? true),
-  );
-}
+import type { StoreLocation } from "./location.core.ts";
 
 /** Where one registry runs. The property names are stored. */
 export interface Place {
   readonly host: string;
   readonly store: string;
+  /** Release 0.6.0 did not record it. */
+  readonly deployment?: readonly string[];
   /** The URLs that lead to this process alone. */
   readonly urls: readonly string[];
   readonly externalUrl: string | null;
@@ -77,6 +56,7 @@ function bounded<Item>(items: readonly Item[]): Item[] {
 const isSame = (a: Place, b: Place): boolean =>
   a.host === b.host &&
   a.store === b.store &&
+  a.deployment?.join() === b.deployment?.join() &&
   a.externalUrl === b.externalUrl &&
   a.urls.join() === b.urls.join();
 

@@ -35,7 +35,8 @@ export const sharedClaimant: ClaimOptions = {
   location: {
     fingerprint: "first",
     store: "db",
-    directory: { fingerprint: "directory", store: "/data" },
+    deployment: ["production"],
+    directory: { fingerprint: "directory", store: "/data", deployment: ["production"] },
     isShared: true,
   },
   isDisconnected: false,
