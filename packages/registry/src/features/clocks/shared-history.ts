@@ -3,9 +3,7 @@
 import {
   type Clock,
   type Correction,
-  IoError,
   isSaveDue,
-  ok,
   type SavedHistory,
   skewMsMax,
   type TrustedTime,
@@ -13,8 +11,8 @@ import {
   withCorrection,
 } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import { commit } from "../recovery/target.store.ts";
 import {
   type ClocksRecord,
   estimateHistory,
@@ -83,7 +81,7 @@ export class SharedHistory {
 
   async saveIfDue(store: Store): Promise<void> {
     if (!isSaveDue(this.#saved, this.#now())) return;
-    const saved = await runTransaction<SavedHistory, never>(store, async (transaction) => {
+    const saved = await commit(store, "record the time", async (transaction) => {
       const record = await readClocks(transaction);
       const now = this.#now();
       const { seenMs, leaps } = now.history;
@@ -94,13 +92,11 @@ export class SharedHistory {
         readings,
         corrections: this.#merge(record, now.history.corrections),
       });
-      return ok(now);
+      return now;
     });
-    if (!saved.ok)
-      throw new IoError("unavailable", "cannot record the time: the metadata store is busy");
-    const { history, monotonicMs } = saved.value;
+    const { history, monotonicMs } = saved;
     for (const correction of history.corrections) this.#stored.add(correction);
-    this.#saved = saved.value;
+    this.#saved = saved;
     this.#knownOriginMs = history.seenMs - monotonicMs;
   }
 

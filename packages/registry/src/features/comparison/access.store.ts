@@ -4,7 +4,7 @@ import type { Transaction } from "@sampan/kv/txn";
 import { createOutbox } from "../../events/outbox.ts";
 import { type Visibility, visibilities } from "../../schema/project-visibility.ts";
 import { allowsAnonymous } from "../configuration/configuration.store.ts";
-import { madeMs, type StoredEntry } from "../journal/entries.core.ts";
+import { madeMs, objectOf, type StoredEntry } from "../journal/entries.core.ts";
 import { effectiveVisibility, restrictProject } from "../projects/projects.store.ts";
 import { type ProjectRecord, projectRecords } from "../projects/tables.store.ts";
 
@@ -17,9 +17,7 @@ export async function closeAgain(
   entries: readonly StoredEntry[],
   { actor, nowMs }: { readonly actor: string; readonly nowMs: number },
 ): Promise<string | null> {
-  const subject = entries
-    .map((it) => ("of" in it ? it.of : it))
-    .find((it) => it.type === "project");
+  const subject = entries.map(objectOf).find((it) => it.type === "project");
   const stored = subject && (await projectRecords.readable.get(transaction, subject.project));
   if (!stored) return null;
   const current = effectiveVisibility(stored, await allowsAnonymous(transaction));

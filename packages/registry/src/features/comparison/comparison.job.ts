@@ -7,6 +7,7 @@ import { readEpoch } from "../../meta/epoch.ts";
 import { type Loop, longRounds, loop, type Next } from "../../meta/loop.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
+import type { OnRepeated } from "./deletions.ts";
 import { endHarmlessLoss } from "./harmless-loss.ts";
 import type { ComparisonDeps } from "./lost-rows.ts";
 import { hasPurgesLeft } from "./progress.store.ts";
@@ -35,14 +36,15 @@ export function createComparison(env: Env, deps: ComparisonDeps): Loop {
     return waitMs > 0 ? { waitMs } : "take";
   }
 
+  const onRepeated: OnRepeated = (outcome, change) => {
+    if (outcome !== "restricted") return;
+    env.log.warn("closed a project again, because the metadata store had lost that", { change });
+  };
+
   async function run(signal: AbortSignal): Promise<Next> {
     const { epoch, comparison } = await withSnapshot(store, readState);
     if (hasPurgesLeft(comparison)) {
-      const onClosed = (change: string) =>
-        env.log.warn("closed a project again, because the metadata store had lost that", {
-          change,
-        });
-      await replay(env, deps, { signal, onClosed });
+      await replay(env, deps, { signal, onRepeated });
       return {};
     }
     if (comparison?.phase !== "comparing" || env.clock.monotonic() < evidenceDueMs) return {};

@@ -29,6 +29,7 @@ import { settleLoss } from "../lost-commits/decision.ts";
 import { deleteProject } from "../projects/project-removal.store.ts";
 import { createProject } from "../projects/projects.store.ts";
 import { deleteRepository } from "../projects/repository-deletion.store.ts";
+import { rebuild } from "../rebuild/rebuild.ts";
 import { changeBlobOwnership } from "../storage/blob-ownership.store.ts";
 import { purgeEntries } from "../trash/entries/purge.store.ts";
 import { listHolders, purgeAgain } from "./purge.store.ts";
@@ -36,7 +37,7 @@ import { replay } from "./replay.ts";
 import { comparisons } from "./tables.store.ts";
 import { app, by, good, hourMs, leaked, project, type Scene, scenario } from "./testing/scene.ts";
 
-const asked = { signal: new AbortController().signal, isAsked: true };
+const options = { signal: new AbortController().signal, onProgress: () => undefined };
 
 scenario("a lost purge is neither served nor repaired until it is repeated", async (s) => {
   await s.lose(() => s.purge(leaked));
@@ -200,7 +201,10 @@ scenario("the purge of a repository resumes after a failure, beside other reques
   const transact: typeof s.store.transact = (body) =>
     commitsLeft-- > 0 ? s.store.transact(body) : Promise.reject(new IoError("io", "crashed"));
   const stores = { store: overriding(s.store, { transact }), blobs: s.blobs };
-  await assert.rejects(replay(s.env, stores, asked), /crashed/);
+  await assert.rejects(
+    replay(s.env, stores, { ...options, onRepeated: () => undefined }),
+    /crashed/,
+  );
   s.restart();
   assert.equal(await s.waitMs(repository("library/b")), 0);
   await s.compare();
@@ -290,7 +294,7 @@ scenario("what release 0.6.0 has left to a rebuild stays until then", async (s) 
   });
   await s.compare();
   assert.deepEqual([await s.has(leaked), await s.isHeld(), await s.waitMs()], [[true], true, 0]);
-  assert.equal(await replay(s.env, s, asked), 1);
+  assert.equal((await rebuild(s.env, s, options)).purged, 1);
   assert.deepEqual(await s.has(good, leaked), [true, false]);
 });
 

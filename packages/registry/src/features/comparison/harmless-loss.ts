@@ -4,12 +4,19 @@ import type { Env } from "@sampan/env";
 import { projectOf } from "../../core/project-name.ts";
 import type { Epoch } from "../../meta/epoch.ts";
 import { type Read, snapshotPerRead } from "../../meta/snapshot.ts";
-import { type Row, type StoredEntry, type Subject, subjectOf } from "../journal/entries.core.ts";
+import {
+  nameOf,
+  objectOf,
+  type Row,
+  type StoredEntry,
+  type Subject,
+  subjectOf,
+} from "../journal/entries.core.ts";
 import { readEntries } from "../journal/records.store.ts";
 import { dismissLoss } from "../lost-commits/decision.ts";
 import { changedLabels, isKept } from "./difference.core.ts";
-import { type ComparisonDeps, openLostRows, readUnbrokenTs } from "./lost-rows.ts";
-import { advance } from "./progress.store.ts";
+import { type ComparisonDeps, openLostRows } from "./lost-rows.ts";
+import { advance, whileUnchanged } from "./progress.store.ts";
 import type { Comparison, Cut } from "./tables.store.ts";
 
 /**
@@ -33,25 +40,21 @@ export async function endHarmlessLoss(
     return "the lost commits are not in one branch of the journal";
   }
   if (!branch.hasLabels) return "the journal may lack labels and changes of rules";
-  if (BigInt(branch.coveredTs ?? -1) < BigInt(lastTs)) return "the journal lacks the last commits";
-  if (BigInt((await readUnbrokenTs(deps, cut)) ?? -1) < BigInt(lastTs)) {
-    return "a recent file of the journal is missing, or was never finished";
+  if (BigInt((await branch.readCoveredTs(cut.run)) ?? -1) < BigInt(lastTs)) {
+    return "the journal lacks the last commits, or one of its recent files";
   }
-  for await (const { rows, lastKey } of lost.pages(comparison.after, (_, row) => row)) {
+  const hasFaults = (): boolean => lost.journal.faults().length > 0;
+  for await (const { objects, lastKey } of lost.pages(comparison.after)) {
     signal.throwIfAborted();
-    if (rows.length === 0) continue;
-    const missed = await findMissed(snapshotPerRead(store), rows, cut);
+    if (objects.length === 0) continue;
+    const missed = await findMissed(snapshotPerRead(store), objects.flat(), cut);
     // A key that has been passed is not read again, so the rows of a lost file must not be passed.
-    if (lost.hasFaults()) break;
-    if (missed !== undefined) return `the store lacks a change of ${nameOf(missed)}`;
+    if (hasFaults()) break;
+    if (missed !== undefined) return `the store lacks a change of ${nameOf(objectOf(missed))}`;
     await advance(store, comparison, async () => ({ after: lastKey }));
   }
-  if (lost.hasFaults()) return "a file of the journal is lost";
-  let hasEnded = false;
-  await advance(store, comparison, async (transaction) => {
-    hasEnded = await dismissLoss(transaction, epoch);
-    return {};
-  });
+  if (hasFaults()) return "a file of the journal is lost";
+  const hasEnded = await whileUnchanged(store, comparison, (it) => dismissLoss(it, epoch));
   if (!hasEnded) return "the loss has changed during the comparison";
   env.log.info(
     "the journal shows that the store lacks no image, label or rule; the hold has ended",
@@ -97,26 +100,4 @@ async function isFetchedAgain(read: Read, entry: StoredEntry): Promise<boolean> 
 
 async function readAll(read: Read, subjects: readonly Subject[]): Promise<StoredEntry[]> {
   return await Array.fromAsync(readEntries(read, subjects, 0));
-}
-
-function nameOf(entry: StoredEntry | Subject): string {
-  switch (entry.type) {
-    case "deletion":
-    case "unreadable":
-      return nameOf(entry.of);
-    case "rule":
-      return `the kind "${entry.rule}"`;
-    case "project":
-      return `project ${entry.project}`;
-    case "label":
-      return `label ${entry.id}`;
-    case "blob":
-      return entry.digest;
-    case "repository":
-      return entry.repository;
-    case "manifest":
-      return `${entry.repository}@${entry.digest}`;
-    case "tag":
-      return `${entry.repository}:${entry.tag}`;
-  }
 }

@@ -1,12 +1,12 @@
 // Begins a comparison with each epoch, and records its progress.
 
-import { IoError, ok } from "@sampan/env";
+import { IoError } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { readHead } from "../../events/log.ts";
 import { eventSkips, outboxRows } from "../../events/tables.ts";
 import { type Epoch, epochRecord, readEpoch } from "../../meta/epoch.ts";
-import { runTransaction } from "../../meta/outcome.ts";
 import { journalState } from "../journal/tables.store.ts";
+import { commit } from "../recovery/target.store.ts";
 import { type Comparison, type Cut, comparisonLeases, comparisons } from "./tables.store.ts";
 
 /** The push of a further event counts as new, so its image stays. */
@@ -103,22 +103,31 @@ export async function resumePulls(
   return true;
 }
 
-/** Commits the writes of `change` with its result. Throws if another registry has moved on. */
-export async function advance(
+/** Commits the writes of `body`, or throws if another registry has moved on to another epoch or phase. */
+export function whileUnchanged<T>(
+  store: Store,
+  from: Comparison,
+  body: (transaction: Transaction, stored: Comparison) => Promise<T>,
+): Promise<T> {
+  return commit(store, "record the replay of the journal", async (transaction) => {
+    const stored = await comparisons.get(transaction, null);
+    if (stored?.epoch !== from.epoch || stored.phase !== from.phase)
+      throw new IoError("unavailable", "another registry has continued the replay of the journal");
+    // This write conflicts with one that begins the next epoch or phase.
+    comparisons.put(transaction, null, stored);
+    return body(transaction, stored);
+  });
+}
+
+/** Like `whileUnchanged`, and adds the result of `change` to the record. */
+export function advance(
   store: Store,
   from: Comparison,
   change: (transaction: Transaction) => Promise<Partial<Comparison>>,
 ): Promise<Comparison> {
-  const advanced = await runTransaction<Comparison | null, never>(store, async (transaction) => {
-    const stored = await comparisons.get(transaction, null);
-    if (stored?.epoch !== from.epoch || stored.phase !== from.phase) return ok(null);
+  return whileUnchanged(store, from, async (transaction, stored) => {
     const next = { ...stored, ...(await change(transaction)) };
     comparisons.put(transaction, null, next);
-    return ok(next);
+    return next;
   });
-  if (advanced.ok && advanced.value !== null) return advanced.value;
-  throw new IoError(
-    "unavailable",
-    "cannot record the comparison with the journal: the store is busy",
-  );
 }

@@ -1,11 +1,11 @@
-// Repeats what lost commits had done to close access or withdraw content: after a failover, after the
-// restore of a backup's metadata, and at the start of a rebuild.
+// The one replay of the journal: after lost commits, after the restore of a backup's metadata, and at the
+// start of a rebuild. It repeats what the lost commits had done to close access or withdraw content.
 //
 //   finding   closes projects, and lists the purges; pulls of older manifests wait for it (gate.ts)
 //   purging   deletes the listed manifests, which pulls no longer find
 //
 // The cut orders a purge after the store's own push, and the event log shows the pushes since, so a clock
-// can only keep an image. Other deletions are left to a rebuild (rebuild/lost-deletions.ts), because an
+// can only keep an image. Other deletions are repeated only on request (deletions.ts), because an
 // administrator may have gone back in time to undo one.
 
 import type { Env } from "@sampan/env";
@@ -18,13 +18,16 @@ import { scanPages } from "../../meta/scan-pages.ts";
 import { snapshotPerRead, withSnapshot } from "../../meta/snapshot.ts";
 import { hasRows } from "../../meta/table-scans.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
-import { hasPurge, type Row, type StoredEntry } from "../journal/entries.core.ts";
+import { hasPurge, objectOf, type Row, type StoredEntry } from "../journal/entries.core.ts";
 import { installationOf } from "../journal/format.ts";
+import { type ObjectRows, openJournal } from "../journal/reader.ts";
+import type { Target } from "../recovery/target.store.ts";
 import { closeAgain } from "./access.store.ts";
-import { type ComparisonDeps, openLostRows } from "./lost-rows.ts";
-import { advance, hasPurgesLeft } from "./progress.store.ts";
+import { type DeletionRequest, LostDeletions, type OnRepeated } from "./deletions.ts";
+import { type ComparisonDeps, openLostRows, readPages } from "./lost-rows.ts";
+import { advance, hasPurgesLeft, whileUnchanged } from "./progress.store.ts";
 import { listHolders, purgeAgain } from "./purge.store.ts";
-import { decidePurge } from "./purged-projects.ts";
+import { decidePurge } from "./purged-projects.store.ts";
 import { spare } from "./pushes.store.ts";
 import { type Comparison, type Cut, comparisons, lostPurges } from "./tables.store.ts";
 
@@ -38,35 +41,45 @@ const lostRestrictionActor = "LOST_RESTRICTION";
 export interface ReplayOptions {
   readonly signal: AbortSignal;
   /** Set by a rebuild, which trusts the whole journal, and also purges in read-only mode. */
-  readonly isAsked?: boolean;
-  /** Gets a line for each project that is closed. */
-  readonly onClosed?: (line: string) => void;
+  readonly request?: DeletionRequest;
+  /** Gets a line for the operator about each project, image or other object. */
+  readonly onRepeated: OnRepeated;
 }
 
-/** Continues where the last call has stopped. Returns the number of manifests that it has purged. */
+/** Continues where the last call has stopped. */
 export async function replay(
   env: Env,
   deps: ComparisonDeps,
   options: ReplayOptions,
-): Promise<number> {
+): Promise<void> {
   const { store } = deps;
+  const { request } = options;
   let comparison = await withSnapshot(store, (reader) => comparisons.get(reader, null));
-  if (comparison === null || comparison.phase === "comparing") return 0;
-  if (comparison.phase === "unasked")
-    comparison = await advance(store, comparison, async () => ({ phase: "finding" }));
-  if (comparison.phase === "finding") comparison = await find(env, deps, comparison, options);
-  const mustWait = !options.isAsked && (await withSnapshot(store, readConfiguration)).read_only;
-  return mustWait ? 0 : purgeListed(env, store, comparison, options.signal);
+  if (request?.target.isDryRun !== true && comparison !== null) {
+    if (comparison.phase === "unasked")
+      comparison = await advance(store, comparison, async () => ({ phase: "finding" }));
+    if (comparison.phase === "finding") comparison = await find(env, deps, comparison, options);
+    const mustWait = !request && (await withSnapshot(store, readConfiguration)).read_only;
+    if (comparison.phase === "purging" && !mustWait)
+      await purgeListed(env, store, comparison, options);
+  }
+  if (request === undefined || request.wasEmpty) return;
+  // The store may be older than its cut shows, so this reads the whole journal and compares times.
+  const deletions = new LostDeletions(env, store, { ...options, ...request });
+  for await (const { objects } of readPages(await openJournal(deps.blobs.sideFiles))) {
+    await closeProjects(env, request.target.write, objects, options);
+    await deletions.add(objects);
+  }
+  await deletions.finish();
 }
 
 async function purgeListed(
   env: Env,
   store: Store,
   from: Comparison,
-  signal: AbortSignal,
-): Promise<number> {
-  let comparison = from;
-  for (let count = 0; ;) {
+  { signal, onRepeated }: ReplayOptions,
+): Promise<void> {
+  for (let comparison = from; hasPurgesLeft(comparison);) {
     comparison = await dropPushedAgain(store, comparison);
     const page = await withSnapshot(store, (reader) =>
       lostPurges.scanIds(reader, lostPurges.range(), { limit: purgesTogether }),
@@ -77,7 +90,7 @@ async function purgeListed(
       // With the time of the purge, these deletions hide nothing that happened after it from a rebuild.
       const nowMs = Math.min(env.clock.now(), row?.deletedMs ?? env.clock.now());
       if (!(await purgeAgain(store, of, nowMs))) continue;
-      count += 1;
+      onRepeated("purged", `${of.repository}@${of.digest}`);
       env.log.warn("purged an image again, because the metadata store had lost its purge", {
         ...of,
       });
@@ -86,7 +99,6 @@ async function purgeListed(
       for (const of of page) lostPurges.delete(transaction, of);
       return page.length < purgesTogether ? { phase: "comparing", after: "" } : {};
     });
-    if (!hasPurgesLeft(comparison)) return count;
   }
 }
 
@@ -94,30 +106,32 @@ async function find(
   env: Env,
   deps: ComparisonDeps,
   comparison: Comparison,
-  { signal, isAsked, onClosed }: ReplayOptions,
+  options: ReplayOptions,
 ): Promise<Comparison> {
+  const { signal, request } = options;
   const { cut } = comparison;
   const lost = await openLostRows(deps, cut);
   // The branch of another store may be that of a staging copy, whose decisions mean nothing here.
   // Restored metadata has no cut, and so does not know which branches were its own.
-  const trustsAll = isAsked || cut.branch === "";
-  const isTrusted = (row: Row, branch: string) =>
-    trustsAll ||
-    !(isPurged(row) || hasProject(row)) ||
-    installationOf(branch) === installationOf(cut.branch);
+  const trustsAll = request !== undefined || cut.branch === "";
+  const areOwn = lost.journal.branches.map(
+    ({ name }) => trustsAll || installationOf(name) === installationOf(cut.branch),
+  );
+  const isTrusted = (row: ObjectRows[number]) =>
+    areOwn[row.branch] || !(isPurge(row) || isProject(row));
+  const write: Write = (body) => whileUnchanged(deps.store, comparison, body);
   let dueMs = env.clock.monotonic() + progressEveryMs;
-  for await (const { rows, lastKey } of lost.pages(comparison.after, withEarlier, isTrusted)) {
+  for await (const { objects, lastKey } of lost.pages(comparison.after)) {
     signal.throwIfAborted();
-    const purged = rows.filter(isPurged);
-    if (lastKey <= comparison.after) continue;
-    const closed = await closeProjects(env, deps.store, comparison, rows.filter(hasProject));
-    for (const line of closed) onClosed?.(line);
+    const trusted = objects.map((rows) => rows.filter(isTrusted));
+    const hasClosed = await closeProjects(env, write, trusted, options);
     // The gate stays closed until no registry has the old permissions in memory.
-    if (closed.length > 0 && !isAsked) await env.clock.sleep(revalidateMs);
+    if (hasClosed && !request) await env.clock.sleep(revalidateMs);
+    const purged = trusted.filter((rows) => rows.some(isPurge)).map(entriesOf);
     if (purged.length === 0 && env.clock.monotonic() < dueMs) continue;
     dueMs = env.clock.monotonic() + progressEveryMs;
     const found = await withSnapshot(deps.store, (reader) =>
-      Promise.all(purged.map((row) => findPurge(reader, row, cut))),
+      Promise.all(purged.map((entries) => findPurge(reader, entries, cut))),
     );
     await advance(deps.store, comparison, async (transaction) => {
       for (const each of found) {
@@ -126,45 +140,40 @@ async function find(
       return { after: lastKey };
     });
   }
-  if (lost.hasFaults())
+  if (lost.journal.faults().length > 0)
     env.log.warn("a file of the journal is lost, so a lost purge may be missed");
   await dropWaitingPushes(deps.store, comparison);
   const corrected = await dropPushedAgain(deps.store, comparison);
   return advance(deps.store, corrected, async () => ({ phase: "purging" }));
 }
 
-async function closeProjects(env: Env, store: Store, at: Comparison, page: readonly Rows[]) {
-  let closed: string[] = [];
-  if (page.length === 0) return closed;
-  await advance(store, at, async (transaction) => {
-    const by = { actor: lostRestrictionActor, nowMs: env.clock.now() };
-    const lines = await Promise.all(page.map((it) => closeAgain(transaction, entriesOf(it), by)));
-    closed = lines.filter((line) => line !== null);
-    return {};
-  });
-  return closed;
-}
+type Write = Target["write"];
 
-/** The row of an object in the last branch, with its entries in the branches before. */
-interface Rows extends Row {
-  readonly earlier?: readonly StoredEntry[];
-}
+const entriesOf = (rows: ObjectRows): StoredEntry[] => rows.map(({ entry }) => entry);
+const isPurge = ({ entry }: Row): boolean => hasPurge(entry);
+const isProject = ({ entry }: Row): boolean => objectOf(entry).type === "project";
 
-const entriesOf = ({ earlier = [], entry }: Rows) => [...earlier, entry];
-const withEarlier = (earlier: Rows, later: Row): Rows => ({
-  ...later,
-  earlier: entriesOf(earlier),
-});
-const isPurged = (rows: Rows): boolean => entriesOf(rows).some(hasPurge);
-const hasProject = (rows: Rows): boolean =>
-  entriesOf(rows).some((it) => ("of" in it ? it.of : it).type === "project");
+/** Returns true if it has closed any. */
+async function closeProjects(
+  env: Env,
+  write: Write,
+  page: readonly ObjectRows[],
+  { onRepeated }: ReplayOptions,
+): Promise<boolean> {
+  const projects = page.filter((rows) => rows.some(isProject)).map(entriesOf);
+  if (projects.length === 0) return false;
+  const by = { actor: lostRestrictionActor, nowMs: env.clock.now() };
+  const lines = await write((to) => Promise.all(projects.map((it) => closeAgain(to, it, by))));
+  for (const line of lines) if (line !== null) onRepeated("restricted", line);
+  return lines.some((line) => line !== null);
+}
 
 /** Returns null unless the store has the purged manifest. */
-async function findPurge(reader: Reader, rows: Rows, cut: Cut) {
-  const subject = "of" in rows.entry ? rows.entry.of : rows.entry;
-  if (subject.type !== "manifest") return null;
+async function findPurge(reader: Reader, entries: readonly StoredEntry[], cut: Cut) {
+  const subject = entries.map(objectOf).find((it) => it.type === "manifest");
+  if (subject === undefined) return null;
   const of = { repository: subject.repository, digest: subject.digest };
-  const purge = decidePurge(entriesOf(rows), await listHolders(reader, of), cut);
+  const purge = decidePurge(entries, await listHolders(reader, of), cut);
   return purge && { of, purge };
 }
 
@@ -201,10 +210,9 @@ async function dropPushedAgain(store: Store, from: Comparison): Promise<Comparis
 async function dropWaitingPushes(store: Store, comparison: Comparison): Promise<void> {
   const options = { limit: eventsTogether };
   for await (const page of scanPages(snapshotPerRead(store), outboxRows.range(), options)) {
-    await advance(store, comparison, async (transaction) => {
+    await whileUnchanged(store, comparison, async (transaction) => {
       for (const { value } of page)
         await dropIfPushed(transaction, readable(value, outboxRows.decode), comparison.cut);
-      return {};
     });
   }
 }

@@ -4,15 +4,15 @@
 // Every run with a higher number therefore also sees those changes, whichever registry writes it.
 // The name of a part is never used twice, and only the index is ever replaced.
 
-import { type Env, IoError, ok } from "@sampan/env";
+import { type Env, IoError } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
 import { computeDigest, digestHex } from "@sampan/oci/model";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import { cursors, findCursor, putCursor } from "../../events/cursors.ts";
 import { readHead } from "../../events/log.ts";
 import { readEpoch } from "../../meta/epoch.ts";
-import { runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import { commit } from "../recovery/target.store.ts";
 import { readBlobOwnership } from "../storage/blob-ownership.store.ts";
 import type { Row, StoredEntry } from "./entries.core.ts";
 import {
@@ -82,7 +82,9 @@ export async function openBranch(deps: JournalDeps): Promise<Branch> {
   const isCopy =
     last === undefined ? claim?.inherited != null : installationOf(last) !== installation;
   if (isCopy && (await isShared())) {
-    await commit(store, async (transaction) => cursors.delete(transaction, journalCursor));
+    await commit(store, "update the journal", async (transaction) =>
+      cursors.delete(transaction, journalCursor),
+    );
     throw new IoError("io", "the journal belongs to another installation that claims the blobs");
   }
   const name = branchName(last, installation, deps.env.random.uuid());
@@ -91,7 +93,7 @@ export async function openBranch(deps: JournalDeps): Promise<Branch> {
 
 /** Returns the branch of another registry if that was faster. */
 function beginBranch(store: Store, branch: string, ended: JournalState | null): Promise<string> {
-  return commit(store, async (transaction) => {
+  return commit(store, "update the journal", async (transaction) => {
     const state = await findState(transaction);
     if (state !== null && state.timeline !== ended?.timeline) return state.timeline;
     const epoch = (await readEpoch(transaction)).id;
@@ -116,21 +118,12 @@ function beginBranch(store: Store, branch: string, ended: JournalState | null): 
   });
 }
 
-export async function commit<T>(
-  store: Store,
-  body: (transaction: Transaction) => Promise<T>,
-): Promise<T> {
-  const result = await runTransaction<T, never>(store, async (each) => ok(await body(each)));
-  if (!result.ok) throw new IoError("unavailable", "the metadata store is busy");
-  return result.value;
-}
-
 /** `change` may be applied twice. Throws if the branch has ended. */
 export function changeState(
   { store, name }: Pick<Branch, "store" | "name">,
   change: (state: JournalState, to: Transaction) => JournalState | Promise<JournalState>,
 ): Promise<JournalState> {
-  return commit(store, async (transaction) => {
+  return commit(store, "update the journal", async (transaction) => {
     const state = stateOf(name, await findState(transaction));
     const revision = state.revision + 1;
     const changed = { ...(await change(state, transaction)), revision, fullRevision: revision };

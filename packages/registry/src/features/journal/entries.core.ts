@@ -1,7 +1,7 @@
 // What the journal records about each object. precedence.core.ts combines two rows of one object.
 
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import type { ProjectIdentity, ProjectName } from "../../core/project-name.ts";
+import { type ProjectIdentity, type ProjectName, projectOf } from "../../core/project-name.ts";
 import type { AuditResourceType } from "../../schema/event.ts";
 import type { Visibility } from "../../schema/project-visibility.ts";
 
@@ -192,6 +192,34 @@ export function subjectOf(entry: LiveEntry): Subject {
   const { type, repository } = entry;
   if (type === "manifest") return { type, repository, digest: entry.digest };
   return type === "tag" ? { type, repository, tag: entry.tag } : { type, repository };
+}
+
+/** Returns the object that an entry is about, also for its deletion. */
+export function objectOf(entry: StoredEntry): Subject | LiveEntry | RuleEntry {
+  return "of" in entry ? entry.of : entry;
+}
+
+export function projectIn(subject: Subject | LabelEntry): ProjectName | null {
+  if ("project" in subject) return subject.project;
+  return "repository" in subject ? projectOf(subject.repository) : null;
+}
+
+/** Returns the `keyOf` of the object, of its project and of its repository. */
+export function scopesOf(subject: Subject | LabelEntry): string[] {
+  const project = projectIn(subject);
+  const scopes: Subject[] = project === null ? [subject] : [subject, { type: "project", project }];
+  if ("repository" in subject) scopes.push({ type: "repository", repository: subject.repository });
+  return scopes.map(keyOf);
+}
+
+/** Names an object for the operator. */
+export function nameOf(of: Subject | RuleEntry): string {
+  if (of.type === "rule") return `the kind "${of.rule}"`;
+  if (of.type === "label") return `the label ${of.id}`;
+  if (of.type === "blob") return of.digest;
+  if (of.type === "project") return of.project;
+  if (of.type === "repository") return of.repository;
+  return of.type === "tag" ? `${of.repository}:${of.tag}` : `${of.repository}@${of.digest}`;
 }
 
 /** Returns the deletion that applies to the object, also if the metadata store has lost it. */

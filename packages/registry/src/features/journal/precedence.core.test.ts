@@ -8,7 +8,7 @@ import {
   type StoredEntry,
   type TagEntry,
 } from "./entries.core.ts";
-import { acrossBranches, afterFill, newerRow } from "./precedence.core.ts";
+import { afterFill, entryAcrossBranches, newerRow } from "./precedence.core.ts";
 
 test("a deletion that is dated in the future hides only what the same clock has created", () => {
   const of = { type: "repository", repository: "library/app" as RepositoryName } as const;
@@ -20,7 +20,7 @@ test("a deletion that is dated in the future hides only what the same clock has 
   ] as const) {
     const earlier = { run: 1, entry: { ...of, createdMs } };
     const later = { run: 1, entry: { type: "deletion", of, deletedMs } } as const;
-    assert.equal(acrossBranches(earlier, later, 100).entry.type, type);
+    assert.equal(entryAcrossBranches([earlier, later], 100)?.type, type);
   }
 });
 
@@ -56,7 +56,7 @@ const label = {
 
 function across(...entries: readonly StoredEntry[]): StoredEntry {
   const rows = entries.map((entry) => ({ run: 1, entry }));
-  return rows.reduce((earlier, later) => acrossBranches(earlier, later, 100)).entry;
+  return entryAcrossBranches(rows, 100) ?? assert.fail();
 }
 
 function within(...entries: readonly StoredEntry[]): StoredEntry {

@@ -9,6 +9,7 @@ import {
   hasHistory,
   hasPurge,
   isDeletedAfter,
+  type JournalEntry,
   type LiveEntry,
   type ManifestEntry,
   madeMs,
@@ -78,12 +79,13 @@ export function afterFill(row: Row, fill: Fill | null): Row | null {
 }
 
 /**
- * Combines the rows of one object in two branches. The later branch may have inherited its row from
- * before the lost commits, so its row counts only as far as the earlier one has nothing newer.
+ * Combines the rows of one object in several branches, the oldest first. A later branch may have inherited
+ * its row from before the lost commits, so it counts only as far as the earlier ones have nothing newer.
  */
-export function acrossBranches(earlier: Row, later: Row, futureMs: number): Row {
-  const entry = entryAcross(earlier.entry, later.entry, futureMs);
-  return entry === earlier.entry ? earlier : { ...later, entry };
+export function entryAcrossBranches(rows: readonly Row[], futureMs: number): JournalEntry | null {
+  if (rows.length === 0) return null;
+  const entry = rows.map((row) => row.entry).reduce((was, is) => entryAcross(was, is, futureMs));
+  return entry.type === "unreadable" ? null : entry;
 }
 
 function entryAcross(was: StoredEntry, is: StoredEntry, futureMs: number): StoredEntry {

@@ -241,7 +241,8 @@ scenario(
 
 scenario("a branch covers a commit only once it has written it", async (scene) => {
   const covers = async (ts: bigint) =>
-    BigInt((await openJournal(scene.blobs.sideFiles)).branches[0]?.coveredTs ?? 0) >= ts;
+    BigInt((await (await openJournal(scene.blobs.sideFiles)).branches[0]?.readCoveredTs()) ?? 0) >=
+    ts;
   scene.start("one");
   await scene.pass(10);
   await scene.push("a");
@@ -296,7 +297,7 @@ scenario("what release 0.5.0 has passed over is unknown until it is read again",
   const name = indexName(timeline);
   await sideFiles.write("journal", name, encodeFile(name, [JSON.stringify({ runs, fill })]));
   const [branch] = (await openJournal(sideFiles)).branches;
-  assert.deepEqual([branch?.hasLabels, branch?.coveredTs], [false, null]);
+  assert.deepEqual([branch?.hasLabels, await branch?.readCoveredTs()], [false, null]);
   await write(scene);
   await scene.assertCurrent();
   assert.equal(await isPurged(scene, "b"), true);

@@ -9,12 +9,13 @@ import {
   indexName,
   isJournalFile,
   type Line,
+  partName,
   partsIn,
   partsOf,
   runNumberOf,
   runOf,
 } from "./format.ts";
-import { acrossBranches, afterFill, newerRow } from "./precedence.core.ts";
+import { afterFill, entryAcrossBranches, newerRow } from "./precedence.core.ts";
 import { type BranchIndex, laterTs } from "./state.core.ts";
 
 /** With fewer, a pass over a journal in S3 would mostly wait for its requests. */
@@ -34,8 +35,11 @@ export interface JournalBranch {
   readonly name: string;
   /** False if it may lack labels, purges or changes of rules, as when release 0.5.0 has written it. */
   readonly hasLabels: boolean;
-  /** The branch has every change up to this timestamp of the store. Null if none is known. */
-  readonly coveredTs: string | null;
+  /**
+   * Returns the timestamp of the store up to which the branch certainly has every change, or null. It
+   * looks for missing files only in the runs after `afterRun`.
+   */
+  readCoveredTs(afterRun?: number): Promise<string | null>;
   /**
    * Yields the newest row of each object in the runs after `afterRun`. A fill describes every object that
    * exists, and a merged run also has the older rows of the runs that it replaces.
@@ -51,19 +55,20 @@ export interface Journal {
   readonly hasLabels: boolean;
   /** The oldest comes first. */
   readonly branches: readonly JournalBranch[];
-  /** About as many as the entries. */
-  readonly rows: number;
   /** The faults that have been met so far, each once. */
   faults(): JournalFault[];
   /**
-   * Yields one entry for each object: projects, then blobs, labels, rules, repositories, manifests and
+   * Yields the rows of each object: projects, then blobs, labels, rules, repositories, manifests and
    * tags, each by key. A deletion is in the place of its object. Each call reads the files again.
+   * `afterRun` leaves out the files of a branch up to that run.
    */
-  entries(keep?: EntryFilter): AsyncGenerator<JournalEntry>;
+  objects(afterRun?: (branch: string) => number): AsyncGenerator<ObjectRows>;
+  /** Yields the entry that counts for each object, among those that `keep` accepts. */
+  entries(keep?: (entry: JournalEntry, branch: number) => boolean): AsyncGenerator<JournalEntry>;
 }
 
-/** Sees the entries of each branch before they are combined. The oldest branch is 0. */
-export type EntryFilter = (entry: JournalEntry, branch: number) => boolean;
+/** One object's row in each branch that has it, the oldest first. `branch` is an index of `branches`. */
+export type ObjectRows = readonly (Row & { readonly branch: number })[];
 
 export async function listJournal(sideFiles: SideFiles): Promise<string[]> {
   return (await sideFiles.list("journal")).filter(isJournalFile);
@@ -82,29 +87,32 @@ export async function openJournal(
     branches.push(await openForReading(source, name, partsIn(files, name)));
   }
 
-  async function* kept(branch: JournalBranch, keep: (entry: JournalEntry) => boolean) {
-    for await (const row of branch.rows()) {
-      if (row.entry.type === "unreadable" || keep(row.entry)) yield row;
-    }
-  }
+  const objects: Journal["objects"] = (afterRun) =>
+    merge(
+      branches.map(({ name, rows }) => rows(afterRun?.(name))),
+      (rows, streams) => rows.map((row, at) => ({ ...row, branch: streams[at] ?? 0 })),
+    );
 
   return {
     isEmpty: files.length === 0,
     isFilled: branches.some(({ fill }) => fill !== null),
     hasLabels: branches.every(({ hasLabels }) => hasLabels),
     branches,
-    rows: branches.flatMap(({ runs }) => runs).reduce((sum, { rows }) => sum + rows, 0),
     faults: () => [...faults.values()],
+    objects,
     async *entries(keep = () => true) {
-      const streams = branches.map((each, at) => kept(each, (entry) => keep(entry, at)));
-      for await (const { entry } of merge(streams, (a, b) => acrossBranches(a, b, futureMs))) {
-        if (entry.type !== "unreadable") yield entry;
+      for await (const rows of objects()) {
+        const kept = rows.filter(
+          (it) => it.entry.type === "unreadable" || keep(it.entry, it.branch),
+        );
+        const entry = entryAcrossBranches(kept, futureMs);
+        if (entry !== null) yield entry;
       }
     },
   };
 }
 
-type OpenedBranch = JournalBranch & BranchIndex;
+type OpenedBranch = JournalBranch & Pick<BranchIndex, "fill">;
 
 async function openForReading(
   source: Source,
@@ -116,13 +124,27 @@ async function openForReading(
   const { runs = [], fill = null } = index ?? {};
   const hasLabels = index?.coveredTs !== undefined && fill?.hasLabels === true;
   // A part that the index lacks is just as true: the index is not written after every run.
-  const listed = new Set(runs.flatMap(partsOf));
-  const parts = [...new Set([...stored, ...listed])].sort();
-  const unlisted = hasLabels ? parts.filter((part) => !listed.has(part)) : [];
-  let coveredTs = hasLabels ? (index?.coveredTs ?? null) : null;
-  for (const part of new Map(unlisted.map((each) => [runOf(each), each])).values()) {
-    const bytes = await sideFiles.read("journal", part);
-    coveredTs = laterTs(coveredTs, bytes && decodeFile(part, bytes)?.header.coveredTs);
+  const parts = [...new Set([...stored, ...runs.flatMap(partsOf)])].sort();
+
+  /**
+   * Only a gap in the numbers shows that a run is missing which the index does not list yet. A failed write
+   * or an unfinished compaction leaves a gap too, and cannot be told from that.
+   */
+  async function readCoveredTs(afterRun = 0): Promise<string | null> {
+    if (!hasLabels) return null;
+    let coveredTs = index?.coveredTs ?? null;
+    let number = Math.max(afterRun, ...runs.map((run) => runNumberOf(run.name)));
+    const unlisted = stored.filter((part) => runNumberOf(part) > number);
+    for (const run of new Set(unlisted.map(runOf))) {
+      const last = partName(run, unlisted.filter((part) => runOf(part) === run).length - 1);
+      // Only the last part has the timestamp, so this also fails if any other part is missing.
+      const bytes = await sideFiles.read("journal", last);
+      const header = bytes && decodeFile(last, bytes)?.header;
+      number += 1;
+      if (runNumberOf(run) !== number || header?.coveredTs === undefined) break;
+      coveredTs = laterTs(coveredTs, header.coveredTs);
+    }
+    return coveredTs;
   }
 
   async function* rows(afterRun = Number.NEGATIVE_INFINITY): AsyncGenerator<Row> {
@@ -140,7 +162,7 @@ async function openForReading(
     }
   }
 
-  return { name, runs, fill, hasLabels, coveredTs, rows };
+  return { name, fill, hasLabels, readCoveredTs, rows };
 }
 
 /** Returns no lines for a torn or missing file. */
@@ -169,32 +191,30 @@ export function readParts(source: Source, parts: readonly string[]): AsyncGenera
       yield* linesOf<Line>(source, part, (await reads.shift()) ?? null).map(decodeRow);
     }
   }
-  return merge([...new Set(parts.map(runOf))].map(readRun), newerRow);
+  return merge([...new Set(parts.map(runOf))].map(readRun), (rows) => rows.reduce(newerRow));
 }
 
-/** Merges streams that are in key order. `combine` gets equal keys in the order of the streams. */
-export async function* merge(
+/** Merges streams that are in key order. `combine` gets the rows of one key, with their streams' indexes. */
+export async function* merge<Merged>(
   streams: readonly AsyncGenerator<Row>[],
-  combine: (first: Row, second: Row) => Row,
-): AsyncGenerator<Row> {
-  const heads = new Map<AsyncGenerator<Row>, { readonly key: string; readonly row: Row }>();
-  for (let used = [...streams]; ;) {
-    for (const stream of used) {
-      const next = await stream.next();
-      if (next.done) heads.delete(stream);
-      else heads.set(stream, { key: keyOf(next.value.entry), row: next.value });
+  combine: (rows: Row[], streams: number[]) => Merged,
+): AsyncGenerator<Merged> {
+  const heads = new Map<number, { readonly key: string; readonly row: Row }>();
+  for (let used = [...streams.keys()]; ;) {
+    for (const at of used) {
+      const next = await streams[at]?.next();
+      if (next?.done === false) heads.set(at, { key: keyOf(next.value.entry), row: next.value });
+      else heads.delete(at);
     }
-    let lowest: { key: string; row: Row } | undefined;
-    for (const [stream, { key, row }] of heads) {
-      if (lowest === undefined || key < lowest.key) {
-        lowest = { key, row };
-        used = [stream];
-      } else if (key === lowest.key) {
-        lowest.row = combine(lowest.row, row);
-        used.push(stream);
-      }
+    let lowest: string | undefined;
+    let rows: Row[] = [];
+    for (const [at, { key, row }] of heads) {
+      if (lowest === undefined || key < lowest) [lowest, rows, used] = [key, [], []];
+      if (key !== lowest) continue;
+      rows.push(row);
+      used.push(at);
     }
     if (lowest === undefined) return;
-    yield lowest.row;
+    yield combine(rows, used);
   }
 }

@@ -10,11 +10,11 @@ import { snapshotPerRead, withSnapshot } from "../../meta/snapshot.ts";
 import { hasRows } from "../../meta/table-scans.ts";
 import { hasPurgesLeft } from "../comparison/progress.store.ts";
 import { comparisons } from "../comparison/tables.store.ts";
+import { commit } from "../recovery/target.store.ts";
 import {
   asRows,
   type Branch,
   changeState,
-  commit,
   readState,
   reportFault,
   startRun,
@@ -22,10 +22,10 @@ import {
   writeIndex,
   writeRun,
 } from "./branch.ts";
-import { type Fill, hasPurge, keyOf, type Row, type StoredEntry } from "./entries.core.ts";
+import { type Fill, hasPurge, type Row } from "./entries.core.ts";
 import { branchOf, indexName, partsIn, partsOf, runOf } from "./format.ts";
 import { noteForJournal } from "./notes.store.ts";
-import { afterFill, newerRow } from "./precedence.core.ts";
+import { afterFill, entryAcrossBranches, newerRow } from "./precedence.core.ts";
 import { type JournalFault, merge, openJournal, readFile, readParts } from "./reader.ts";
 import { scanEntries } from "./records.store.ts";
 import { indexOf, needsFill, runsToMerge, withFillRequest } from "./state.core.ts";
@@ -97,9 +97,10 @@ async function* filled(
     moved.push({ type: "tag", repository: is.repository, tag: is.tag });
     return { ...found, entry: was };
   }
-  for await (const newest of merge([stored, current], combine)) {
+  for await (const newest of merge([stored, current], (rows) => rows.reduce(combine))) {
     const tag = moved.pop();
-    if (tag !== undefined) await commit(branch.store, async (to) => noteForJournal(to, tag));
+    if (tag !== undefined)
+      await commit(branch.store, "update the journal", async (to) => noteForJournal(to, tag));
     const row = afterFill(newest, fill);
     if (row === null) continue;
     const { entry } = row;
@@ -179,22 +180,19 @@ export async function* retire(branch: Branch): AsyncGenerator<void, boolean> {
 async function* carryPurges(branch: Branch): AsyncGenerator<void, boolean> {
   const hasNotes = await withSnapshot(branch.store, (at) => hasRows(at, journalNotes.range()));
   const journal = await openJournal(branch.blobs.sideFiles);
-  const own = new Set<string>();
+  const own = journal.branches.findIndex(({ name }) => name === branch.name);
   const notes: Note[] = [];
   const writeNotes = (page: readonly Note[]) =>
-    commit(branch.store, async (to) => {
+    commit(branch.store, "update the journal", async (to) => {
       for (const note of page) noteForJournal(to, note);
     });
-  function noticeOwn(entry: StoredEntry, at: number): boolean {
-    const isOwn = journal.branches[at]?.name === branch.name;
-    if (isOwn && hasPurge(entry)) own.add(keyOf(entry));
-    return true;
-  }
   let isDone = true;
   let count = 0;
-  for await (const entry of journal.entries(noticeOwn)) {
+  for await (const rows of journal.objects()) {
     if (++count % 5_000 === 0) yield;
-    if (own.delete(keyOf(entry)) || !hasPurge(entry)) continue;
+    const entry = entryAcrossBranches(rows, Number.POSITIVE_INFINITY);
+    if (entry === null || !hasPurge(entry)) continue;
+    if (rows.some((row) => row.branch === own && hasPurge(row.entry))) continue;
     // The notes of the last round may still be waiting, because a run takes only so many.
     if (hasNotes) return false;
     isDone = false;

@@ -1,9 +1,9 @@
 // Records a loss of commits that an administrator causes, and the decision that ends one.
 
-import { type Env, IoError, ok } from "@sampan/env";
+import type { Env } from "@sampan/env";
 import type { Transaction } from "@sampan/kv/txn";
 import { type Epoch, epochRecord, type Loss, readEpoch } from "../../meta/epoch.ts";
-import { runTransaction } from "../../meta/outcome.ts";
+import { commit } from "../recovery/target.store.ts";
 import { readWitnesses, restoreCounters } from "./commit-counters.ts";
 import type { Stores } from "./evidence.ts";
 
@@ -27,7 +27,7 @@ export async function dismissLoss(transaction: Transaction, examined: Epoch): Pr
 /** Lets blobs be deleted again. It also settles a loss that no registry has noticed yet. */
 export async function settleLoss(env: Env, { store, blobs }: Stores): Promise<void> {
   const witnesses = await readWitnesses(blobs.sideFiles);
-  const settled = await runTransaction(store, async (transaction) => {
+  const loss = await commit(store, "settle the lost commits", async (transaction) => {
     const epoch = await readEpoch(transaction);
     const isUnnoticed = await restoreCounters(transaction, witnesses);
     epochRecord.put(transaction, null, {
@@ -38,10 +38,7 @@ export async function settleLoss(env: Env, { store, blobs }: Stores): Promise<vo
       keepsBeforeMs: undefined,
       settledMs: env.clock.now(),
     });
-    return ok(epoch.loss);
+    return epoch.loss;
   });
-  if (!settled.ok) {
-    throw new IoError("unavailable", "cannot settle the lost commits: the metadata store is busy");
-  }
-  if (settled.value !== null) env.log.info("the lost commits are settled; blobs are deleted again");
+  if (loss !== null) env.log.info("the lost commits are settled; blobs are deleted again");
 }

@@ -2,14 +2,15 @@
 // closed at the start and after any failure of the store. The next use of the store runs the check that
 // opens it.
 
-import { type Env, errorMessage, IoError, ok } from "@sampan/env";
+import { type Env, errorMessage, IoError } from "@sampan/env";
 import { waitAtMost } from "@sampan/env/async";
 import { type Reader, ServerChangedError } from "@sampan/kv/txn";
 import { type Epoch, type Epochs, epochRecord, readEpoch } from "../../meta/epoch.ts";
 import { loop } from "../../meta/loop.ts";
 import { LoopRunner } from "../../meta/loop-runner.ts";
-import { isStoreFailure, runTransaction } from "../../meta/outcome.ts";
+import { isStoreFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import { commit } from "../recovery/target.store.ts";
 import { isInstalled } from "../system/installation.store.ts";
 import { findLostCounters, restoreCounters } from "./commit-counters.ts";
 import { Evidence, type Gathered, type Stores } from "./evidence.ts";
@@ -252,29 +253,30 @@ export class EpochWatch implements Gate, Epochs {
     mayBegin: boolean,
   ): Promise<Epoch> {
     const { clock, random, log } = this.#env;
-    const recorded = await runTransaction(this.#stores.store, async (transaction) => {
-      const found = await compare(transaction);
-      const nowMs = clock.now();
-      let epoch = found.stored;
-      await restoreCounters(transaction, gathered.counters);
-      const isNeeded = needsNewEpoch(epoch, this.#state, found);
-      const begins = isNeeded && mayBegin;
-      if (begins) epoch = successorOf(epoch, this.#state, found, { id: random.uuid(), nowMs });
-      else if (isNeeded) epoch = { ...epoch, isOver: true };
-      if (found.lost === "change") {
-        epoch = { ...epoch, loss: withLostChanges(epoch.loss, found.lostTs, nowMs) };
-      }
-      if (begins) for (const begin of this.#beginSteps) await begin(transaction, epoch);
-      epochRecord.put(transaction, null, epoch);
-      return ok(epoch);
-    });
-    if (!recorded.ok) {
-      throw new IoError("unavailable", "cannot record lost commits: the metadata store is busy");
-    }
+    const recorded = await commit(
+      this.#stores.store,
+      "record lost commits",
+      async (transaction) => {
+        const found = await compare(transaction);
+        const nowMs = clock.now();
+        let epoch = found.stored;
+        await restoreCounters(transaction, gathered.counters);
+        const isNeeded = needsNewEpoch(epoch, this.#state, found);
+        const begins = isNeeded && mayBegin;
+        if (begins) epoch = successorOf(epoch, this.#state, found, { id: random.uuid(), nowMs });
+        else if (isNeeded) epoch = { ...epoch, isOver: true };
+        if (found.lost === "change") {
+          epoch = { ...epoch, loss: withLostChanges(epoch.loss, found.lostTs, nowMs) };
+        }
+        if (begins) for (const begin of this.#beginSteps) await begin(transaction, epoch);
+        epochRecord.put(transaction, null, epoch);
+        return epoch;
+      },
+    );
     this.changedMs = clock.monotonic();
-    if (recorded.value.loss === null) log.info("the metadata store has changed; resynchronizing");
+    if (recorded.loss === null) log.info("the metadata store has changed; resynchronizing");
     else log.warn("the metadata store has lost commits, so blobs are kept; run sampan doctor");
-    return recorded.value;
+    return recorded;
   }
 
   async #dropMemory(epoch: Epoch): Promise<void> {

@@ -16,11 +16,11 @@ import { type ManifestContent, outlineOf } from "../../content/manifests/content
 import { pushTagsMax } from "../../content/manifests/manifest-push.ts";
 import { projectOf } from "../../core/project-name.ts";
 import type { ManifestEntry, TagEntry } from "../journal/entries.core.ts";
+import type { Target } from "../recovery/target.store.ts";
 import type { BlobTable } from "./blob-table.ts";
 import type { Deletions } from "./deletions.store.ts";
 import { type Found, type Item, linkBlobs, recordBlobs, writeItems } from "./manifests.store.ts";
 import { addOutcome, omit, type RebuildReport } from "./report.core.ts";
-import type { Target } from "./target.store.ts";
 
 /** A weight is about one key, or 500 bytes of a manifest. A heavier item is alone in its batch. */
 const batchWeightMax = 4_000;

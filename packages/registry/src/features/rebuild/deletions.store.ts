@@ -9,16 +9,23 @@ import { eventsAfter, outboxRows } from "../../events/tables.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
 import type { Read } from "../../meta/snapshot.ts";
 import { lostPurgeActor } from "../comparison/purge.store.ts";
-import { isDeletedAfter, keyOf, type LabelEntry, type Subject } from "../journal/entries.core.ts";
+import {
+  isDeletedAfter,
+  keyOf,
+  type LabelEntry,
+  type Subject,
+  scopesOf,
+} from "../journal/entries.core.ts";
 import { changesIn } from "../journal/events.store.ts";
 import { journalCursor } from "../journal/state.store.ts";
-import { projectIn } from "./owners.core.ts";
 import { rebuildActor } from "./projects.store.ts";
 
 export class Deletions {
   readonly #times = new Map<string, number>();
-  /** When each label was last added or removed, by its ID and the `keyOf` of the manifest. */
-  readonly #assignments = new Map<number, Map<string, number>>();
+  /** When each label was last added to any manifest or removed from it. */
+  readonly labelledMs = new Map<number, number>();
+  /** The same for each manifest, by the label's ID and the manifest's `keyOf`. */
+  readonly #assignments = new Map<string, number>();
   readonly #futureMs: number;
 
   constructor(futureMs: number) {
@@ -26,41 +33,30 @@ export class Deletions {
   }
 
   add(subject: Subject, deletedMs: number): void {
-    const key = keyOf(subject);
-    this.#times.set(key, Math.max(deletedMs, this.#times.get(key) ?? 0));
+    raise(this.#times, keyOf(subject), deletedMs);
   }
 
   addAssignment(manifest: Subject, labelId: number, changedMs: number): void {
-    const times = this.#assignments.get(labelId) ?? new Map<string, number>();
-    times.set(keyOf(manifest), Math.max(changedMs, this.assignedMs(manifest, labelId)));
-    this.#assignments.set(labelId, times);
+    raise(this.#assignments, `${labelId} ${keyOf(manifest)}`, changedMs);
+    raise(this.labelledMs, labelId, changedMs);
   }
 
   /** Returns 0 unless the store has added or removed the label since the journal's last run. */
   assignedMs(manifest: Subject, labelId: number): number {
-    return this.#assignments.get(labelId)?.get(keyOf(manifest)) ?? 0;
-  }
-
-  /** Like `assignedMs`, for any manifest. */
-  lastAssignedMs(labelId: number): number {
-    return [...(this.#assignments.get(labelId)?.values() ?? [])].reduce(
-      (a, b) => Math.max(a, b),
-      0,
-    );
+    return this.#assignments.get(`${labelId} ${keyOf(manifest)}`) ?? 0;
   }
 
   /** Returns true if the object, its repository or its project was deleted at or after `madeMs`. */
   covers(subject: Subject | LabelEntry, madeMs: number): boolean {
     if (this.#times.size === 0) return false;
-    const project = projectIn(subject);
-    const scopes: Subject[] =
-      project === null ? [subject] : [subject, { type: "project", project }];
-    if ("repository" in subject)
-      scopes.push({ type: "repository", repository: subject.repository });
-    return scopes.some((scope) =>
-      isDeletedAfter(this.#times.get(keyOf(scope)) ?? -1, madeMs, this.#futureMs),
+    return scopesOf(subject).some((key) =>
+      isDeletedAfter(this.#times.get(key) ?? -1, madeMs, this.#futureMs),
     );
   }
+}
+
+function raise<Id>(times: Map<Id, number>, id: Id, timeMs: number): void {
+  times.set(id, Math.max(timeMs, times.get(id) ?? 0));
 }
 
 export async function readRecentDeletions(read: Read, futureMs: number): Promise<Deletions> {
@@ -68,8 +64,8 @@ export async function readRecentDeletions(read: Read, futureMs: number): Promise
   const note = (event: OutboxEvent) => {
     // These only repeat what the journal has.
     if (event.actor === rebuildActor || event.actor === lostPurgeActor) return;
-    for (const subject of deletedBy(event)) deletions.add(subject, event.occurredMs);
     for (const { subject, history } of changesIn(event)) {
+      if (isDeletion(event)) deletions.add(subject, event.occurredMs);
       for (const [id, changedMs] of Object.entries(history?.labelledMs ?? {}))
         deletions.addAssignment(subject, Number(id), changedMs);
     }
@@ -91,25 +87,7 @@ export async function readRecentDeletions(read: Read, futureMs: number): Promise
   return deletions;
 }
 
-function deletedBy(event: OutboxEvent): Subject[] {
-  switch (event.type) {
-    case "project.deleted":
-      return [{ ...event, type: "project" }];
-    case "repository.deleted":
-      return [{ ...event, type: "repository" }];
-    case "tag.deleted":
-      return [{ ...event, type: "tag" }];
-    case "artifact.deleted":
-      return [
-        { ...event, type: "manifest" },
-        ...event.tags.map((tag) => ({ ...event, type: "tag" as const, tag })),
-      ];
-    case "managed": {
-      const { resource, operation, labelId: id } = event;
-      const isDeletion = resource === "label" && operation === "delete" && id !== undefined;
-      return isDeletion ? [{ type: "label", id }] : [];
-    }
-    default:
-      return [];
-  }
+function isDeletion(event: OutboxEvent): boolean {
+  if (event.type !== "managed") return event.type.endsWith(".deleted");
+  return event.resource === "label" && event.operation === "delete";
 }

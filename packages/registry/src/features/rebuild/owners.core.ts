@@ -3,23 +3,16 @@
 // its images go to a new project, so that the members of the other cannot read them. A project
 // that the lost commits had deleted is not displaced: older metadata only seems to have it still.
 
-import { type ProjectName, projectOf } from "../../core/project-name.ts";
+import type { ProjectName } from "../../core/project-name.ts";
 import {
-  type DeletionEntry,
   type JournalEntry,
-  type LabelEntry,
   madeMs,
   type ProjectEntry,
-  type Subject,
+  projectIn,
 } from "../journal/entries.core.ts";
 
 /** The creation time of a project whose entry was in a lost file. */
 export const unknownMs = 0;
-
-export function projectIn(subject: Subject | LabelEntry): ProjectName | null {
-  if ("project" in subject) return subject.project;
-  return "repository" in subject ? projectOf(subject.repository) : null;
-}
 
 export const displacedInfix = "-lost-";
 
@@ -61,28 +54,6 @@ export class Owners {
 
   addStored(name: ProjectName, createdMs: number): void {
     this.#stored.set(name, createdMs);
-  }
-
-  removeStored(name: ProjectName): void {
-    this.#stored.delete(name);
-  }
-
-  /** Returns true if the manifest was purged in the stored project, and not only in another of its name. */
-  isPurged({ of, endings, isPermanent }: DeletionEntry): boolean {
-    const name = projectIn(of);
-    if (name === null || endings === undefined) return isPermanent === true;
-    const own = endings.findLast(({ createdMs }) => createdMs === this.#stored.get(name));
-    return own?.isPermanent === true;
-  }
-
-  /** Returns the stored projects that the journal shows to be gone, each with a time by which it was. */
-  endedProjects() {
-    return [...this.#stored].flatMap(([project, createdMs]) => {
-      const own = this.#entries.get(project)?.filter((each) => each.createdMs === createdMs) ?? [];
-      const deletedMs = this.#endMs(project, createdMs);
-      const isEnded = deletedMs > Math.max(createdMs, ...own.map(madeMs));
-      return isEnded ? [{ of: { type: "project", project } as const, deletedMs }] : [];
-    });
   }
 
   /** The oldest branch comes first. */

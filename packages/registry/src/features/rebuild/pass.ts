@@ -3,7 +3,6 @@
 
 import { type Digest, parseRepositoryName, type RepositoryName } from "@sampan/oci/model";
 import { type ProjectName, parseProjectName } from "../../core/project-name.ts";
-import { closeAgain } from "../comparison/access.store.ts";
 import {
   type DeletionEntry,
   deletionOf,
@@ -11,7 +10,8 @@ import {
   type LabelEntry,
   type ManifestEntry,
   madeMs,
-  type ProjectEntry,
+  nameOf,
+  projectIn,
   type RepositoryEntry,
   type TagEntry,
 } from "../journal/entries.core.ts";
@@ -19,9 +19,9 @@ import type { Journal } from "../journal/reader.ts";
 import { noteCount } from "../quotas/tables.store.ts";
 import { type BatchDeps, Batches, loadItem, pagesOf } from "./batches.ts";
 import { rebuildLabel } from "./labels.store.ts";
-import { displace, displacedInfix, type Owners, projectIn, takesImages } from "./owners.core.ts";
-import { rebuildActor, rebuildProject, rebuildRepositories } from "./projects.store.ts";
-import { nameOf, omit } from "./report.core.ts";
+import { displace, displacedInfix, type Owners, takesImages } from "./owners.core.ts";
+import { rebuildProject, rebuildRepositories } from "./projects.store.ts";
+import { omit } from "./report.core.ts";
 
 const entriesTogether = 1_000;
 
@@ -160,7 +160,6 @@ export class Pass {
       state = await write();
     }
     if (state === null) return null;
-    if (state === "present" || state === "closed") await this.#narrow(entry);
     if (state === "taken" && !target.isDryRun)
       omit(report, "refused", `all of ${name} (the name ${entry.project} is not available)`);
     if (state === "routed" || state === "closed" || (state === "taken" && !target.isDryRun))
@@ -169,14 +168,6 @@ export class Pass {
     if (entry.project !== name) omit(report, "renamed", `${name} is now ${entry.project}`);
     this.#projects.set(name, entry.project);
     return entry.project;
-  }
-
-  /** Runs before any image is added, so that older metadata never publishes a private one. */
-  async #narrow(entry: ProjectEntry): Promise<void> {
-    const { owners, target, report, clock } = this.#deps;
-    const by = { actor: rebuildActor, nowMs: clock.now() };
-    const line = await target.write((it) => closeAgain(it, owners.entriesOf(entry.project), by));
-    if (line !== null) omit(report, "restricted", line);
   }
 
   /** Returns the entry with the repository that gets it, or null if it does not come back. */

@@ -2,7 +2,8 @@
 //
 //   `beginRebuild` → the installation or migration of a start → `rebuild`
 //
-// `rebuild` first repeats the lost purges and deletions, which frees their names, and then adds.
+// `rebuild` first replays the journal, which closes projects and frees the names of deleted objects,
+// and then adds.
 // Every step can be repeated, so an interrupted rebuild resumes when it is run again. It deletes no blob,
 // and leaves a loss of commits undecided, because the journal may lack the last minute.
 
@@ -10,21 +11,22 @@ import { type Env, skewMsMax } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import { readEpoch } from "../../meta/epoch.ts";
+import { finishBegunDeletions, type OnRepeated } from "../comparison/deletions.ts";
 import { replay } from "../comparison/replay.ts";
-import { type EntryFilter, type Journal, openJournal } from "../journal/reader.ts";
+import { keyOf, objectOf } from "../journal/entries.core.ts";
+import { type Journal, openJournal } from "../journal/reader.ts";
 import { recordLoss } from "../lost-commits/decision.ts";
 import { enterEpoch } from "../lost-commits/stores.ts";
 import { projectRecords } from "../projects/tables.store.ts";
 import { putLoss as putPullLoss } from "../pulls/counters.store.ts";
+import { dryRunTarget, storeTarget, type Target } from "../recovery/target.store.ts";
 import { BlobTable } from "./blob-table.ts";
 import { readRecentDeletions } from "./deletions.store.ts";
-import { finishBegunDeletions, LostDeletions } from "./lost-deletions.ts";
 import { isRebuilding, markIfEmpty, rebuildMarker } from "./marker.store.ts";
 import { Owners, unknownMs } from "./owners.core.ts";
 import { Pass, type PassDeps } from "./pass.ts";
-import { adoptLibrary, library } from "./projects.store.ts";
+import { adoptLibrary, library, rebuildActor } from "./projects.store.ts";
 import { emptyReport, omit, type RebuildReport } from "./report.core.ts";
-import { dryRunTarget, storeTarget, type Target } from "./target.store.ts";
 
 export type RebuildOptions = Pick<PassDeps, "signal" | "onProgress">;
 
@@ -60,11 +62,8 @@ export async function rebuild(
       });
   });
   await enterEpoch(env, stores);
-  const report = emptyReport();
-  const onClosed = (line: string) => omit(report, "restricted", line);
-  report.purged = await replay(env, stores, { signal: options.signal, isAsked: true, onClosed });
-  await finishBegunDeletions(env, stores.store, target);
-  const rebuilt = await addJournal(env, { ...stores, target, wasEmpty, report }, options);
+  await finishBegunDeletions(env, stores.store);
+  const rebuilt = await applyJournal(env, { ...stores, target, wasEmpty }, options);
   await target.write(async (transaction) => rebuildMarker.delete(transaction, null));
   return rebuilt;
 }
@@ -77,27 +76,41 @@ export async function previewRebuild(
 ): Promise<Rebuilt> {
   const target = dryRunTarget(store);
   const wasEmpty = await target.write(markIfEmpty);
-  return addJournal(env, { store: null, target, blobs, wasEmpty, report: emptyReport() }, options);
+  return applyJournal(env, { store, target, blobs, wasEmpty }, options);
 }
 
-interface Destination
-  extends Pick<PassDeps, "target" | "blobs" | "report">,
-    Pick<Rebuilt, "wasEmpty"> {
-  /** Null in a dry run. */
+interface Destination extends Pick<PassDeps, "target" | "blobs">, Pick<Rebuilt, "wasEmpty"> {
   readonly store: Store | null;
 }
 
-async function addJournal(
+async function applyJournal(
   env: Env,
-  { store, target, blobs, wasEmpty, report }: Destination,
+  { store, target, blobs, wasEmpty }: Destination,
   options: RebuildOptions,
 ): Promise<Rebuilt> {
   const { clock } = env;
   const futureMs = clock.now() + skewMsMax;
+  const report = emptyReport();
+  const deletions = await readRecentDeletions(target.read, futureMs);
+  const gone = new Set<string>();
+  const request = {
+    target,
+    actor: rebuildActor,
+    futureMs,
+    gone,
+    labelledMs: deletions.labelledMs,
+    wasEmpty,
+  };
+  const onRepeated: OnRepeated = (outcome, line) => {
+    if (outcome === "purged") report.purged += 1;
+    else omit(report, outcome, line);
+  };
+  // This comes before any image is added, so that older metadata never publishes a private one.
+  if (store !== null) await replay(env, { store, blobs }, { ...options, request, onRepeated });
   const journal = await openJournal(blobs.sideFiles, futureMs);
   const { hasLabels } = journal;
   if (!hasLabels) await target.write((transaction) => holdRules(transaction, clock.now()));
-  const owners = await readOwners(journal, target);
+  const owners = await readOwners(journal, target, gone);
   const libraryMs = owners.entriesOf(library)[0]?.createdMs ?? (wasEmpty ? unknownMs : null);
   if (
     libraryMs !== null &&
@@ -106,8 +119,6 @@ async function addJournal(
     owners.addStored(library, libraryMs);
     report.added.projects += 1;
   }
-  const deletions = await readRecentDeletions(target.read, futureMs);
-  const table = new BlobTable();
   const deps = {
     ...options,
     clock,
@@ -116,12 +127,11 @@ async function addJournal(
     journal,
     owners,
     deletions,
-    table,
+    table: new BlobTable(),
     labelIds: new Map<number, number>(),
     report,
     isSilent: wasEmpty,
   };
-  if (!wasEmpty) await new LostDeletions({ ...deps, env, store, futureMs }).run();
   for (let pass = 0; owners.hasPass(pass); pass += 1) await new Pass(deps, pass).run();
   for (const { file, problem } of journal.faults()) omit(report, `journal-${problem}`, file);
   return { ...report, wasEmpty, isJournalFilled: journal.isFilled, hasLabels };
@@ -138,21 +148,30 @@ async function holdRules(transaction: Transaction, noticedMs: number): Promise<v
   await recordLoss(transaction, { noticedMs, evidence });
 }
 
-async function readOwners(journal: Journal, target: Target): Promise<Owners> {
+/** `gone` has the keys of the projects that the replay has deleted, which a dry run still finds. */
+async function readOwners(
+  journal: Journal,
+  target: Target,
+  gone: ReadonlySet<string>,
+): Promise<Owners> {
   const owners = new Owners();
-  const takeProjects: EntryFilter = (entry, branch) => {
-    if (entry.type === "project") owners.addEntry(entry, branch);
-    if (entry.type === "deletion" && entry.of.type === "project")
-      owners.addDeletion(entry.of.project, entry.deletedMs, branch);
-    return (entry.type === "deletion" ? entry.of : entry).type !== "project";
-  };
-  // Projects come first, so each branch has shown all of them when another entry arrives.
-  await journal.entries(takeProjects).next();
+  for await (const rows of journal.objects()) {
+    // Projects come first.
+    if (rows.some(({ entry }) => objectOf(entry).type !== "project")) break;
+    for (const { entry, branch } of rows) {
+      if (entry.type === "project") owners.addEntry(entry, branch);
+      if (entry.type === "deletion" && entry.of.type === "project")
+        owners.addDeletion(entry.of.project, entry.deletedMs, branch);
+    }
+  }
   const pages = projectRecords.readable.pages(target.read, projectRecords.range(), {
     limit: 1_000,
   });
   for await (const page of pages) {
-    for (const { value } of page) owners.addStored(value.name, value.createdMs);
+    for (const { value } of page) {
+      if (!gone.has(keyOf({ type: "project", project: value.name })))
+        owners.addStored(value.name, value.createdMs);
+    }
   }
   return owners;
 }

@@ -1,7 +1,5 @@
 // What a rebuild has added, and what it has left out.
 
-import type { Subject } from "../journal/entries.core.ts";
-
 export const omissionReasons = {
   "journal-torn": "torn files of the journal",
   "journal-missing": "missing files of the journal",
@@ -43,12 +41,6 @@ const namesMax = 1_000;
 export function emptyReport(): RebuildReport {
   const added = { projects: 0, repositories: 0, manifests: 0, tags: 0, labels: 0, assignments: 0 };
   return { added, purged: 0, omissions: {} };
-}
-
-export function nameOf(of: Exclude<Subject, { readonly type: "blob" | "label" }>): string {
-  if (of.type === "project") return of.project;
-  if (of.type === "repository") return of.repository;
-  return of.type === "tag" ? `${of.repository}:${of.tag}` : `${of.repository}@${of.digest}`;
 }
 
 export function omit({ omissions }: RebuildReport, reason: OmissionReason, name: string): void {

@@ -1,4 +1,4 @@
-// The metadata that a rebuild adds to: a store, or in a dry run only a view of one.
+// The metadata that recovery writes to: a store, or in the dry run of a rebuild only a view of one.
 
 import { IoError, ok } from "@sampan/env";
 import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
@@ -12,15 +12,22 @@ export interface Target {
   write<T>(body: (transaction: Transaction) => Promise<T>): Promise<T>;
 }
 
+/** Runs an idempotent `body`. `purpose` follows "cannot" in the error for a commit that is not confirmed. */
+export async function commit<T>(
+  store: Store,
+  purpose: string,
+  body: (transaction: Transaction) => Promise<T>,
+): Promise<T> {
+  const result = await runTransaction<T, never>(store, async (each) => ok(await body(each)));
+  if (result.ok) return result.value;
+  throw new IoError("unavailable", `cannot ${purpose}: the metadata store is busy`);
+}
+
 export function storeTarget(store: Store): Target {
   return {
     isDryRun: false,
     read: snapshotPerRead(store),
-    async write(body) {
-      const result = await runTransaction(store, async (each) => ok(await body(cacheReads(each))));
-      if (result.ok) return result.value;
-      throw new IoError("unavailable", "the metadata store did not confirm a commit");
-    },
+    write: (body) => commit(store, "commit", (each) => body(cacheReads(each))),
   };
 }
 

@@ -40,7 +40,12 @@ export function decidePurge(
   };
 }
 
-function endingIn(deletion: DeletionEntry, holder: Holder, holders: readonly Holder[]) {
+/** Returns how the manifest ended in one of the projects that have had its name. */
+export function endingIn(
+  deletion: DeletionEntry,
+  holder: Omit<Holder, "records">,
+  holders: readonly Holder[] = [],
+) {
   // An event of release 0.5.0 has only the name.
   if (deletion.endings === undefined)
     return holder.isLive || holders.length === 1 ? deletion : undefined;
