@@ -366,6 +366,48 @@ const label = {
   createdMs: nowMs,
 } as const;
 
+scenario("a project whose name a lost one had taken is deleted, and frees the name", async (s) => {
+  value(await createProject(s.calm, creation));
+  await pushImage(s.calm, app, one, ["v1"]);
+  s.add({ ...project, createdMs: nowMs + 5 });
+  await s.addImage(two, ["v1"]);
+  await s.save();
+  const preview = await s.preview();
+  assert.deepEqual(preview.omissions["deleted-again"]?.names, [team]);
+  assert.deepEqual((await s.rebuild()).omissions, preview.omissions);
+  assert.equal(await s.tagged("v1"), two.digest);
+  assert.equal(await s.get(manifestLinks.key({ repository: app, digest: one.digest })), null);
+});
+
+scenario("a lost deletion of a label is repeated, unless an image has got it since", async (s) => {
+  const ids = [];
+  for (const name of ["unused", "used"]) {
+    const { id } = value(await createLabel(s.calm, { ...label, name, actor: "ann", nowMs }));
+    s.add({ type: "deletion", of: { type: "label", id }, deletedMs: nowMs + 5 });
+    ids.push(id);
+  }
+  const [, used = 0] = ids;
+  await s.addImage(one, ["v1"], { labels: [used], labelledMs: { [used]: nowMs + 10 } });
+  await s.save();
+  const { omissions } = await s.rebuild();
+  assert.deepEqual(
+    [omissions["deleted-again"]?.names, omissions["not-deleted"]?.names],
+    [["the label unused"], ["the label used"]],
+  );
+});
+
+scenario("a purge that only the clock dates is counted by a dry run, but not final", async (s) => {
+  value(await createProject(s.calm, creation));
+  await pushImage(s.calm, app, one, ["v1"]);
+  const of = { type: "manifest", repository: app, digest: one.digest } as const;
+  s.add({ type: "deletion", of, deletedMs: nowMs + 5, isPermanent: true });
+  await s.save();
+  assert.equal((await s.preview()).purged, 1);
+  const { purged, omissions } = await s.rebuild();
+  assert.deepEqual([purged, omissions["not-purged"]?.names], [0, [`team/app@${one.digest}`]]);
+  assert.equal(await s.tagged("v1"), null);
+});
+
 scenario("labels come back with their IDs, also if two have swapped their names", async (s) => {
   const create = async (name: string) =>
     value(await createLabel(s.calm, { ...label, name, actor: "ann", nowMs })).id;
