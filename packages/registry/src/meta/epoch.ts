@@ -1,5 +1,5 @@
 // The store's epoch, which changes whenever the store has lost commits or may have lost some.
-// features/lost-commits notices that. Code that remembers anything about the store subscribes here.
+// features/lost-commits notices that, and features/recovery then replaces the registry's instance.
 
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Epoch } from "../core/epoch.ts";
@@ -34,18 +34,12 @@ export interface Epochs {
   uncheckedMs(): number | null;
   /** Adds writes to the one transaction, among all registries, that begins a new epoch. */
   onBegin(step: (transaction: Transaction, epoch: Epoch) => Promise<void>): void;
-  /**
-   * Runs `step` in each running process that enters a new epoch, and again if a step throws. Requests
-   * and all other uses of the store wait for it, so it may use only the store that it is given.
-   */
-  onChange(step: (epoch: Epoch, store: Store) => void | Promise<void>): void;
 }
 
 const unwatched: Epochs = {
   current: () => firstEpoch.id,
   uncheckedMs: () => null,
   onBegin: () => undefined,
-  onChange: () => undefined,
 };
 
 /** The store that a registry gives to its parts is watched. The epoch of any other never changes. */

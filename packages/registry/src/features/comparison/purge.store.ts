@@ -59,10 +59,6 @@ export async function listHolders(reader: Reader, of: ManifestOf): Promise<Holde
   );
 }
 
-export async function isStored(reader: Reader, of: ManifestOf): Promise<boolean> {
-  return (await listHolders(reader, of)).some(({ records }) => records.length > 0);
-}
-
 /**
  * Removes the manifest from its repository and from the recycle bin. It can be repeated. Returns false if a
  * push has taken the manifest off the list.

@@ -6,7 +6,7 @@ import { withSnapshot } from "../../meta/snapshot.ts";
 import { entriesOf } from "../../meta/testing/invariants.ts";
 import { repository, value } from "../../meta/testing/meta-world.ts";
 import { changeConfiguration } from "../configuration/configuration.store.ts";
-import { createJournalWriter } from "../journal/writer.job.ts";
+import { JournalWriter } from "../journal/writer.job.ts";
 import { recordLoss } from "../lost-commits/decision.ts";
 import { openSite } from "../replication/testing/sites.ts";
 import { referenceOf } from "../replication/transfer/item.core.ts";
@@ -14,7 +14,7 @@ import { referenceOf } from "../replication/transfer/item.core.ts";
 /** Returns whether the purged image and another one are served. */
 async function pullAfterLoss(t: TestContext, { isReadOnly = false }): Promise<boolean[]> {
   const site = await openSite(t);
-  const journal = () => createJournalWriter(site.env, site, { instance: "first" }).catchUp();
+  const journal = () => new JournalWriter(site.env, site, { instance: "first" }).catchUp();
   const all = () => withSnapshot(site.store, (reader) => entriesOf(reader, "S"));
   await site.push("library/app:good", "good");
   await site.push("library/app:leaked", "secret");

@@ -6,14 +6,14 @@ import type { Feature } from "../../management/feature.ts";
 import { createStallWatch } from "../../meta/health.ts";
 import type { JournalDeps } from "./branch.ts";
 import { journalBehind } from "./journal.health.ts";
-import { createJournalWriter } from "./writer.job.ts";
+import { JournalWriter } from "./writer.job.ts";
 
 export function createJournalFeature(
   env: Env,
   deps: Omit<JournalDeps, "env">,
   options: { readonly instance: string },
 ): Feature {
-  const writer = createJournalWriter(env, deps, options);
+  const writer = new JournalWriter(env, deps, options);
   const checkDeps = {
     store: deps.store,
     findStalls: createStallWatch(env),

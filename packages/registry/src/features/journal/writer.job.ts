@@ -38,27 +38,9 @@ const retireMs = 3_600_000;
 const closeMs = 5_000;
 const closingUpkeepMs = 2_000;
 
-export interface JournalWriter {
-  readonly loop: Loop;
-  /** Writes all changes, then does the upkeep that is due. Not for use beside the loop. */
-  catchUp(): Promise<void>;
-  /** After the loop, writes the changes of the last requests. */
-  close(): Promise<void>;
-  /** Returns the error that holds this writer up, or null. */
-  failure(): string | null;
-}
-
-export function createJournalWriter(
-  env: Env,
-  { store, blobs }: Omit<JournalDeps, "env">,
-  { instance }: { readonly instance: string },
-): JournalWriter {
-  return new Writer({ env, store, blobs }, instance);
-}
-
 type Task = "flush" | "upkeep";
 
-class Writer implements JournalWriter {
+export class JournalWriter {
   private readonly deps: JournalDeps;
   private readonly instance: string;
   /** When each task may run next, on the monotonic clock. */
@@ -75,7 +57,7 @@ class Writer implements JournalWriter {
   private hasRun = false;
 
   // The first turn comes at once, so that a new branch is set up before clients arrive.
-  readonly loop = loop({
+  readonly loop: Loop = loop({
     name: "journal",
     effects: "mixed",
     everyMs: pollMs,
@@ -87,24 +69,31 @@ class Writer implements JournalWriter {
     },
   });
 
-  constructor(deps: JournalDeps, instance: string) {
-    this.deps = deps;
+  constructor(
+    env: Env,
+    { store, blobs }: Omit<JournalDeps, "env">,
+    { instance }: { readonly instance: string },
+  ) {
+    this.deps = { env, store, blobs };
     this.instance = instance;
-    this.watch = new LeaseWatch(deps.env.clock, instance, takeoverMs);
+    this.watch = new LeaseWatch(env.clock, instance, takeoverMs);
   }
 
+  /** Writes all changes, then does the upkeep that is due. Not for use beside the loop. */
   async catchUp(): Promise<void> {
     while (await this.flush(true));
     await finish(this.maintain());
     await this.flushRest();
   }
 
+  /** After the loop, writes the changes of the last requests. */
   async close(): Promise<void> {
     if (!this.hasRun) return;
     const leaving = this.attempt("flush", () => this.leave());
     await waitAtMost(this.deps.env, closeMs, leaving);
   }
 
+  /** Returns the error that holds this writer up, or null. */
   failure(): string | null {
     return this.failures.flush ?? this.failures.upkeep;
   }
@@ -248,11 +237,11 @@ class Writer implements JournalWriter {
     return this.mayVerify && this.isDue("verify");
   }
 
-  private isDue(task: keyof Writer["dueMs"]): boolean {
+  private isDue(task: keyof JournalWriter["dueMs"]): boolean {
     return this.deps.env.clock.monotonic() >= this.dueMs[task];
   }
 
-  private postpone(task: keyof Writer["dueMs"], ms: number): void {
+  private postpone(task: keyof JournalWriter["dueMs"], ms: number): void {
     this.dueMs[task] = this.deps.env.clock.monotonic() + ms;
   }
 }

@@ -41,7 +41,7 @@ export type WatchAction =
   /** Records the lost commits, and a new epoch if it is still needed and allowed. */
   | { readonly type: "record"; readonly mayBegin: boolean }
   /** Drops all that the process remembers of the store. `next` applies once that has succeeded. */
-  | { readonly type: "reload"; readonly epoch: Epoch; readonly next: WatchState };
+  | { readonly type: "reload"; readonly next: WatchState };
 
 export interface Transition {
   readonly state: WatchState;
@@ -124,7 +124,7 @@ function enter(state: WatchState, found: Comparison, nowMs: number): Transition 
 function follow(state: WatchState, next: WatchState, stored: Epoch, nowMs: number): Transition {
   if (state.known === null || state.known.id === stored.id) return { state: next };
   const enteredMs = [...state.enteredMs, nowMs].slice(-epochLimit.count);
-  return reload(state, { ...next, enteredMs }, stored);
+  return reload(state, { ...next, enteredMs });
 }
 
 /** The new timeline does not become the known one, so the next check still sees the change. */
@@ -135,9 +135,9 @@ function serveReads(state: WatchState, found: Comparison, nowMs: number): Transi
   const isStale = known.id !== stored.id || needsNewEpoch(stored, state, found);
   if (!isStale || state.reloadedMs !== null) return { state: next };
   const reloaded = { ...next, reloadedMs: nowMs };
-  return state.known === null ? { state: reloaded } : reload(state, reloaded, stored);
+  return state.known === null ? { state: reloaded } : reload(state, reloaded);
 }
 
-function reload(state: WatchState, next: WatchState, epoch: Epoch): Transition {
-  return { state: { ...state, phase: "closed" }, action: { type: "reload", epoch, next } };
+function reload(state: WatchState, next: WatchState): Transition {
+  return { state: { ...state, phase: "closed" }, action: { type: "reload", next } };
 }

@@ -43,7 +43,7 @@ export class EpochWatch implements Gate, Epochs {
   readonly #stores: Stores;
   readonly #evidence: Evidence;
   readonly #beginSteps: Parameters<Epochs["onBegin"]>[0][] = [];
-  readonly #changeSteps: Parameters<Epochs["onChange"]>[0][] = [];
+  readonly #changeSteps: (() => void)[] = [];
   #state = initialState;
   #checking: Promise<void> | null = null;
   #server: string | null = null;
@@ -63,7 +63,8 @@ export class EpochWatch implements Gate, Epochs {
   readonly current: Epochs["current"] = () => this.#state.known?.id ?? null;
   readonly uncheckedMs: Epochs["uncheckedMs"] = () => this.#uncheckedMs;
   readonly onBegin: Epochs["onBegin"] = (added) => void this.#beginSteps.push(added);
-  readonly onChange: Epochs["onChange"] = (added) => void this.#changeSteps.push(added);
+  /** The step runs when this process enters a new epoch, before any use of the store continues. */
+  readonly onChange = (added: () => void): void => void this.#changeSteps.push(added);
 
   isClosedFor(use: "read" | "write"): boolean {
     const { known, phase } = this.#state;
@@ -122,10 +123,15 @@ export class EpochWatch implements Gate, Epochs {
   }
 
   async witness(): Promise<void> {
-    const writing = this.#try(async () => {
+    const write = async (): Promise<void> => {
       const { phase } = this.#state;
       if (phase === "open" || phase === "postponed") await this.#evidence.raiseCounter();
       await this.#evidence.updateWitness();
+    };
+    const writing = write().catch((error: unknown) => {
+      if (!isStoreFailure(error)) throw error;
+      // The readiness probes already report a store that is down.
+      this.#env.log.debug("cannot check for lost commits", { error: errorMessage(error) });
     });
     await waitAtMost(this.#env, witnessMsMax, writing);
   }
@@ -134,16 +140,6 @@ export class EpochWatch implements Gate, Epochs {
     const { state, action } = step(this.#state, event, this.#env.clock.monotonic());
     this.#state = state;
     return action;
-  }
-
-  async #try(task: () => Promise<void>): Promise<void> {
-    try {
-      await task();
-    } catch (error) {
-      if (!isStoreFailure(error)) throw error;
-      // The readiness probes already report a store that is down.
-      this.#env.log.debug("cannot check for lost commits", { error: errorMessage(error) });
-    }
   }
 
   async #tick(): Promise<void> {
@@ -219,7 +215,9 @@ export class EpochWatch implements Gate, Epochs {
       }
     }
     if (action?.type === "reload") {
-      await this.#dropMemory(action.epoch);
+      this.changedMs = this.#env.clock.monotonic();
+      this.generation += 1;
+      for (const change of this.#changeSteps) change();
       this.#send({ type: "reloaded", next: action.next });
     }
     if (gathered.hasWitnesses) [this.#isNewServer, this.#uncheckedMs] = [false, null];
@@ -277,13 +275,6 @@ export class EpochWatch implements Gate, Epochs {
     if (recorded.loss === null) log.info("the metadata store has changed; resynchronizing");
     else log.warn("the metadata store has lost commits, so blobs are kept; run sampan doctor");
     return recorded;
-  }
-
-  async #dropMemory(epoch: Epoch): Promise<void> {
-    this.changedMs = this.#env.clock.monotonic();
-    this.generation += 1;
-    // A step may add steps, which are for the next change.
-    for (const change of [...this.#changeSteps]) await change(epoch, this.#stores.store);
   }
 }
 

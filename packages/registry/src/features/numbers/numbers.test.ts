@@ -27,7 +27,6 @@ function restored(sideFiles: SideFiles, body: (scene: Scene) => Promise<void>) {
       uncheckedMs: () => null,
       current: () => "",
       onBegin: (step) => void steps.push(step),
-      onChange() {},
     };
     const deps = { store: Object.assign(store, { epochs }), blobs: { sideFiles } };
     const { loops = [] } = createNumbersFeature(env, deps);

@@ -5,10 +5,13 @@
 
 import type { ProjectName } from "../../core/project-name.ts";
 import {
+  deletionOf,
   type JournalEntry,
   madeMs,
+  objectOf,
   type ProjectEntry,
   projectIn,
+  type StoredEntry,
 } from "../journal/entries.core.ts";
 
 /** The creation time of a project whose entry was in a lost file. */
@@ -39,17 +42,14 @@ export class Owners {
   readonly #stored = new Map<ProjectName, number>();
   readonly #displaced = new Map<ProjectName, number[]>();
 
-  addEntry(entry: ProjectEntry, branch: number): void {
-    const entries = this.#entries.get(entry.project) ?? [];
-    entries[branch] = entry;
-    this.#entries.set(entry.project, entries);
-    if (entry.removedMs !== undefined) this.addDeletion(entry.project, entry.removedMs, branch);
-  }
-
-  addDeletion(name: ProjectName, deletedMs: number, branch: number): void {
-    const times = this.#deletions.get(name) ?? [];
-    times[branch] = deletedMs;
-    this.#deletions.set(name, times);
+  /** Takes a project's entry or deletion. */
+  add(entry: StoredEntry, branch: number): void {
+    const project = objectOf(entry);
+    if (project.type !== "project") return;
+    if (entry.type === "project") this.#entries.getOrInsert(entry.project, [])[branch] = entry;
+    const deletedMs = entry.type === "project" ? entry.removedMs : deletionOf(entry)?.deletedMs;
+    if (deletedMs !== undefined)
+      this.#deletions.getOrInsert(project.project, [])[branch] = deletedMs;
   }
 
   addStored(name: ProjectName, createdMs: number): void {

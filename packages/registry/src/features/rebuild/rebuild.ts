@@ -158,11 +158,7 @@ async function readOwners(
   for await (const rows of journal.objects()) {
     // Projects come first.
     if (rows.some(({ entry }) => objectOf(entry).type !== "project")) break;
-    for (const { entry, branch } of rows) {
-      if (entry.type === "project") owners.addEntry(entry, branch);
-      if (entry.type === "deletion" && entry.of.type === "project")
-        owners.addDeletion(entry.of.project, entry.deletedMs, branch);
-    }
+    for (const { entry, branch } of rows) owners.add(entry, branch);
   }
   const pages = projectRecords.readable.pages(target.read, projectRecords.range(), {
     limit: 1_000,

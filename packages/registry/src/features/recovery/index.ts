@@ -48,7 +48,7 @@ export function openRecovery(
     blobs,
     healthChecks: [...clocks.healthChecks, ...bindChecks(watch, [unstableStore])],
     serve(create) {
-      const registry = renewing(env, store, create);
+      const registry = renewing(env, { store, onChange: watch.onChange }, create);
       const watched = (method: "run" | "runForPulls") => async (signal: AbortSignal) => {
         const work = { isWorker: method === "runForPulls", run: registry[method] };
         await Promise.all([watch.run(signal, runner), clocks.runWith(work, signal, runner)]);

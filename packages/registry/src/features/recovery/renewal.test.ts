@@ -3,22 +3,19 @@ import { EventEmitter, once } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { test } from "node:test";
 import type { Store } from "@sampan/kv/txn";
-import { type Epochs, firstEpoch } from "../../meta/epoch.ts";
 import { withMeta } from "../../meta/testing/meta-world.ts";
 import { type Renewable, renewing } from "./renewal.ts";
 
 test("a new epoch replaces the instance, which finishes its requests but cannot commit", () =>
   withMeta({}, async ({ env, calm }) => {
-    const steps: Parameters<Epochs["onChange"]>[0][] = [];
-    const epochs: Epochs = {
-      uncheckedMs: () => null,
-      current: () => "",
-      onBegin() {},
-      onChange: (step) => void steps.push(step),
+    const steps: (() => void)[] = [];
+    const deps = {
+      store: { transact: (body) => calm.transact(body) } as Store,
+      onChange: (step: () => void) => void steps.push(step),
     };
     const calls: string[] = [];
     const stores: Store[] = [];
-    const registry = renewing(env, Object.assign(calm, { epochs }), (store) => {
+    const registry = renewing(env, deps, (store) => {
       const number = stores.push(store);
       const note = (call: string) => void calls.push(`${call} ${number}`);
       const instance: Partial<Renewable> = {
@@ -48,7 +45,7 @@ test("a new epoch replaces the instance, which finishes its requests but cannot 
     const slow = request();
     assert.deepEqual(calls.splice(0), ["ready 1", "run 1", "handle 1"]);
 
-    await steps[0]?.(firstEpoch, calm);
+    steps[0]?.();
     request();
     await env.clock.sleep(100);
     assert.deepEqual(calls.splice(0), [

@@ -9,7 +9,6 @@ import { type Env, errorMessage, IoError } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { HttpHandler } from "../../http/server.ts";
 import { type Epochs, epochsOf } from "../../meta/epoch.ts";
-import { masterKeysOf } from "../../meta/master-keys.ts";
 
 export interface Renewable extends HttpHandler {
   /** Resolves when the registry can handle requests. */
@@ -44,10 +43,10 @@ interface Generation<I> {
   closed?: Promise<void>;
 }
 
-/** `create` gets a view of the store that refuses writes once its instance has been replaced. */
+/** `store` must be a plain object. `create` gets a view of the store that refuses writes once its instance has been replaced. */
 export function renewing<S extends Store, I extends Renewable>(
   env: Env,
-  store: S,
+  { store, onChange }: { readonly store: S; onChange(step: () => void): void },
   create: (fenced: S) => I,
 ): Renewing<I> {
   const open = new Set<Generation<I>>();
@@ -84,7 +83,7 @@ export function renewing<S extends Store, I extends Renewable>(
     generation.starting = null;
   }
 
-  epochsOf(store).onChange(() => {
+  onChange(() => {
     const old = current;
     if (old.closed !== undefined) return;
     const release = use(old);
@@ -151,13 +150,11 @@ function membersOf<T extends object>(target: () => T): T {
   return Object.fromEntries(members);
 }
 
-/** Returns an object that a caller may keep. It has `own`, and otherwise the members of `target()`. */
-function forwardTo<T extends object>(target: () => T, own: object = {}): T {
-  return new Proxy(own as T, {
+function forwardTo<T extends object>(target: () => T): T {
+  return new Proxy({} as T, {
     get(_, name) {
-      const holder = Object.hasOwn(own, name) ? own : target();
-      const member: unknown = Reflect.get(holder, name);
-      return typeof member === "function" ? member.bind(holder) : member;
+      const member: unknown = Reflect.get(target(), name);
+      return typeof member === "function" ? member.bind(target()) : member;
     },
   });
 }
@@ -170,23 +167,13 @@ function fence<S extends Store>(store: S, retired: AbortSignal): S {
       if (retired.aborted) throw new IoError("unavailable", "the store may have lost commits");
       return value;
     });
-  const shared = epochsOf(store);
-  const epochs: Epochs = {
-    current: () => shared.current(),
-    uncheckedMs: () => shared.uncheckedMs(),
-    onBegin: (step) => shared.onBegin(until(retired, step)),
-    onChange: (step) => shared.onChange(until(retired, step)),
-  };
-  // A wrapper that copies this store gets only its own members.
-  return forwardTo(() => store, { transact, epochs, masterKeys: masterKeysOf(store) });
-}
-
-/** Forgets the step at the signal, so that its instance can be freed. */
-function until<Given extends unknown[]>(
-  signal: AbortSignal,
-  step: (...given: Given) => void | Promise<void>,
-): (...given: Given) => Promise<void> {
-  const steps = [step];
-  signal.addEventListener("abort", () => steps.pop(), { once: true });
-  return async (...given) => await steps[0]?.(...given);
+  const { current, uncheckedMs, onBegin } = epochsOf(store);
+  const steps: Parameters<Epochs["onBegin"]>[0][] = [];
+  onBegin(async (transaction, epoch) => {
+    for (const step of [...steps]) await step(transaction, epoch);
+  });
+  // The watch outlives the instance, and must not keep it from being freed.
+  retired.addEventListener("abort", () => steps.splice(0), { once: true });
+  const epochs: Epochs = { current, uncheckedMs, onBegin: (step) => void steps.push(step) };
+  return { ...store, transact, epochs };
 }

@@ -24,13 +24,13 @@ import {
 } from "../../../meta/testing/meta-world.ts";
 import { deleteArtifact } from "../../artifacts/deletion/artifact-removal.store.ts";
 import { changeConfiguration } from "../../configuration/configuration.store.ts";
-import { createJournalWriter } from "../../journal/writer.job.ts";
+import { JournalWriter } from "../../journal/writer.job.ts";
 import { watchStores } from "../../lost-commits/stores.ts";
 import { skipLostNumbers } from "../../numbers/skipping.ts";
 import { mayRepair } from "../../storage/repair/references.store.ts";
 import { saveTrashSettings } from "../../trash/period/period.store.ts";
 import { createComparisonFeature, createPurgeGate } from "../index.ts";
-import { isStored } from "../purge.store.ts";
+import { listHolders } from "../purge.store.ts";
 
 export const app = repository("library/app");
 export const project = "library" as ProjectName;
@@ -70,7 +70,7 @@ function createScene({ env, calm }: MetaWorld) {
     },
     async journal(): Promise<void> {
       await scene.sequence();
-      await createJournalWriter(env, scene, { instance: "one" }).catchUp();
+      await new JournalWriter(env, scene, { instance: "one" }).catchUp();
     },
     /** Copies the store, and returns the function that starts a registry on the copy. */
     async copy({ isNoticed = true } = {}) {
@@ -102,7 +102,13 @@ function createScene({ env, calm }: MetaWorld) {
     /** Returns for each image whether its repository or the recycle bin has it. */
     has: (...images: TestManifest[]): Promise<boolean[]> =>
       withSnapshot(scene.store, (reader) =>
-        Promise.all(images.map(({ digest }) => isStored(reader, { repository: app, digest }))),
+        Promise.all(
+          images.map(async ({ digest }) =>
+            (await listHolders(reader, { repository: app, digest })).some(
+              ({ records }) => records.length > 0,
+            ),
+          ),
+        ),
       ),
     async waitMs(name = app): Promise<number> {
       const startMs = env.clock.monotonic();

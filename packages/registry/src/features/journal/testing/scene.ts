@@ -28,7 +28,7 @@ import { scanEntries } from "../records.store.ts";
 import { withFillRequest } from "../state.core.ts";
 import { findState } from "../state.store.ts";
 import { journalState } from "../tables.store.ts";
-import { createJournalWriter } from "../writer.job.ts";
+import { JournalWriter } from "../writer.job.ts";
 
 export const app = repository("library/app");
 export const by = { repository: app, actor: "tester", nowMs };
@@ -69,7 +69,7 @@ export function createScene(meta: MetaWorld) {
     pass: (seconds: number) => env.clock.sleep(seconds * 1_000),
     files: () => listJournal(sideFiles),
     push: (name: string, as = name) => pushImage(calm, app, testImage(name), [as]),
-    catchUp: () => createJournalWriter(env, { store, blobs }, { instance: "one" }).catchUp(),
+    catchUp: () => new JournalWriter(env, { store, blobs }, { instance: "one" }).catchUp(),
     start(instance: string, files = sideFiles) {
       const deps = { store, blobs: overriding(blobs, { sideFiles: files }) };
       const feature = createJournalFeature(env, deps, { instance });
