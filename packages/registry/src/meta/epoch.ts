@@ -29,7 +29,7 @@ export interface Epochs {
   current(): string | null;
   /**
    * Returns since when this process has used a store that may have lost commits unnoticed, because the
-   * witnesses could not be read after its start or a change of the server. Null if they could.
+   * counter files could not be read after its start or a change of the server. Null if they could.
    */
   uncheckedMs(): number | null;
   /** Adds writes to the one transaction, among all registries, that begins a new epoch. */

@@ -4,11 +4,11 @@ import type { HealthCheck } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
 import { epochsOf, readEpoch } from "../../meta/epoch.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { awaitsWitnesses, refusesPulls } from "./progress.store.ts";
+import { awaitsCheck, refusesPulls } from "./progress.store.ts";
 import { comparisons } from "./tables.store.ts";
 
 const remedy =
-  "The search takes about a minute for a million images. If the log says that the comparison with the " +
+  "The search takes about a minute for a million images. If the log says that the replay of the " +
   "journal fails, correct the cause. To serve the images now, even one that was deleted permanently, " +
   "run `sampan store resume-pulls`.";
 
@@ -24,7 +24,7 @@ export const unlistedPurges: HealthCheck<{ readonly store: Store }> = {
     const [comparison, epoch] = await withSnapshot(store, (reader) =>
       Promise.all([comparisons.get(reader, null), readEpoch(reader)]),
     );
-    const isUnchecked = awaitsWitnesses(epochsOf(store).uncheckedMs(), epoch);
+    const isUnchecked = awaitsCheck(epochsOf(store).uncheckedMs(), epoch);
     if (!isUnchecked && !refusesPulls(comparison, epoch)) return [];
     const message = isUnchecked
       ? "Pulls of older images get 503 until the registry can read sampan.epochs/ in the blob store, " +

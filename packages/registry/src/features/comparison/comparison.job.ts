@@ -1,5 +1,5 @@
-// Compares the store with the journal after a new epoch, on one registry at a time. The loop ends when
-// nothing is left to compare, because a new epoch starts another, also in the registry that finds a loss.
+// Replays the journal on one registry at a time, and then tries to end the hold. The loop ends when nothing
+// is left to do, because a new epoch starts another, also in the registry that finds a loss.
 
 import type { Env } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
@@ -56,7 +56,7 @@ export function createComparison(env: Env, deps: ComparisonDeps): Loop {
   }
 
   return loop({
-    name: "comparison with the journal",
+    name: "replay of the journal",
     // It only repeats users' own decisions, and it is what ends the hold.
     effects: "none",
     everyMs: 1_000,

@@ -80,7 +80,7 @@ scenario("the refusals have a finding for as long as they last", async (s) => {
   assert.equal(await count(), 0);
 });
 
-/** Loses a purge, and starts a registry that cannot read the witnesses. Returns what ends the stall. */
+/** Loses a purge, and starts a registry that cannot read the counter files. Returns what ends the stall. */
 async function loseUnnoticed(s: Scene): Promise<() => void> {
   await s.journal();
   const goBack = await s.copy({ isNoticed: false });
@@ -93,7 +93,7 @@ async function loseUnnoticed(s: Scene): Promise<() => void> {
   return () => void Object.assign(sideFiles, { list });
 }
 
-scenario("while the witnesses stall, older manifests are refused", async (s) => {
+scenario("while the counter files stall, older manifests are refused", async (s) => {
   const endStall = await loseUnnoticed(s);
   assert.deepEqual([await s.waitMs(), await s.hides(leaked)], [5_000, "undecided"]);
   assert.equal(await s.hides(good, Number.MAX_SAFE_INTEGER), false);
@@ -106,7 +106,7 @@ scenario("while the witnesses stall, older manifests are refused", async (s) => 
   assert.deepEqual([await s.hides(good), await s.has(leaked)], [false, [false]]);
 });
 
-scenario("resuming pulls does not wait for the witnesses", async (s) => {
+scenario("resuming pulls does not wait for the counter files", async (s) => {
   await loseUnnoticed(s);
   assert.deepEqual(await resume(s).then((it) => it.type === "committed" && it.value), true);
   assert.deepEqual([await s.waitMs(), await s.hides(good)], [0, false]);

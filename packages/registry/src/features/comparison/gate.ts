@@ -2,7 +2,7 @@
 // wait only in the first seconds, which is usually enough. After that, an older manifest is refused until the
 // listing of the purges has passed it. If the journal cannot be read, only an administrator can end that.
 // Once the list is complete, only its manifests are hidden. The same refusal applies while this process
-// cannot read the witnesses, and so does not know whether commits are lost.
+// cannot read the counter files, and so does not know whether commits are lost.
 //
 // Hot path. A new epoch replaces the gate, so once it has found no purges left, it reads nothing.
 
@@ -14,7 +14,7 @@ import { type Epochs, epochsOf, readEpoch } from "../../meta/epoch.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { hasRows } from "../../meta/table-scans.ts";
 import { keyOf } from "../journal/entries.core.ts";
-import { awaitsWitnesses, hasPurgesLeft, refusesPulls } from "./progress.store.ts";
+import { awaitsCheck, hasPurgesLeft, refusesPulls } from "./progress.store.ts";
 import { comparisons, lostPurges } from "./tables.store.ts";
 
 export interface PurgeGate {
@@ -76,7 +76,7 @@ export function createPurgeGate({ clock }: Env, store: Store): PurgeGate {
     // An eStargz copy can be newer than the loss although its original is not.
     const predates = (lossMs: number | null = null) =>
       lossMs === null || digests.length > 1 || pushedMs <= lossMs;
-    if (awaitsWitnesses(uncheckedMs, epoch) && predates(uncheckedMs)) return "undecided";
+    if (awaitsCheck(uncheckedMs, epoch) && predates(uncheckedMs)) return "undecided";
     const isListed = rows.includes(true);
     if (comparison?.phase !== "finding") return comparison?.phase === "purging" && isListed;
     // An unfinished list still has the manifests that were pushed again.
@@ -95,7 +95,7 @@ export function createPurgeGate({ clock }: Env, store: Store): PurgeGate {
 
 async function readClosed(reader: Reader, epochs: Epochs): Promise<Closed> {
   const [comparison, epoch] = await Promise.all([comparisons.get(reader, null), readEpoch(reader)]);
-  if (awaitsWitnesses(epochs.uncheckedMs(), epoch)) return "all";
+  if (awaitsCheck(epochs.uncheckedMs(), epoch)) return "all";
   if (!hasPurgesLeft(comparison)) return "never";
   if (comparison.phase === "purging") return "listed";
   return refusesPulls(comparison, epoch) ? "all" : "not-now";

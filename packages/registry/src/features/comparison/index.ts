@@ -1,4 +1,4 @@
-// After a new epoch, the comparison with the journal replays it, and ends a harmless loss.
+// After a new epoch, the registry replays the journal, and ends a loss that it shows to be harmless.
 
 import type { Env } from "@sampan/env";
 import { bindChecks } from "@sampan/env/health";

@@ -1,4 +1,4 @@
-// Begins a comparison with each epoch, and records its progress.
+// Begins a replay with each epoch, and records its progress.
 
 import { IoError } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
@@ -85,11 +85,11 @@ export function refusesPulls(comparison: Comparison | null, epoch: Epoch): boole
 }
 
 /** Returns true if older manifests are refused because this process cannot tell whether commits are lost. */
-export function awaitsWitnesses(uncheckedMs: number | null, epoch: Epoch): boolean {
+export function awaitsCheck(uncheckedMs: number | null, epoch: Epoch): boolean {
   return uncheckedMs !== null && uncheckedMs > (epoch.pullsResumedMs ?? 0);
 }
 
-/** Returns false if this process refused no pulls. Those that await the witnesses resume in any case. */
+/** Returns false if this process refused no pulls. Those that await the counter files resume in any case. */
 export async function resumePulls(
   transaction: Transaction,
   { nowMs, uncheckedMs }: { readonly nowMs: number; readonly uncheckedMs: number | null },
@@ -98,7 +98,7 @@ export async function resumePulls(
   const epoch = await readEpoch(transaction);
   epochRecord.put(transaction, null, { ...epoch, pullsResumedMs: nowMs });
   if (comparison === null || !refusesPulls(comparison, epoch))
-    return awaitsWitnesses(uncheckedMs, epoch);
+    return awaitsCheck(uncheckedMs, epoch);
   comparisons.put(transaction, null, { ...comparison, pullsResumed: true });
   return true;
 }

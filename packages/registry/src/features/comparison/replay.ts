@@ -1,5 +1,5 @@
-// The one replay of the journal: after lost commits, after the restore of a backup's metadata, and at the
-// start of a rebuild. It repeats what the lost commits had done to close access or withdraw content.
+// The replay of the journal (docs/development/recovery.md) repeats what lost commits had done to close access
+// or withdraw content: after a failover, after the restore of a backup's metadata, and in a rebuild.
 //
 //   finding   closes projects, and lists the purges; pulls of older manifests wait for it (gate.ts)
 //   purging   deletes the listed manifests, which pulls no longer find

@@ -1,10 +1,10 @@
 // Commit counters prove that a store once had a later state. After it has changed something, a process
-// raises its counter in the store, and then copies it to a side file, the witness. A store whose counter
-// is lower than a witness has lost commits. Each process has its own, so the writes of others hide nothing.
+// raises its counter in the store, and then copies it to a file beside the blobs. A store whose counter
+// is lower than that file's has lost commits. Each process has its own, so the writes of others hide nothing.
 //
 //   sampan.epochs/witness-PROCESS   the counter, then the last change: COMMIT_TS KEY_IN_HEX VALUE_SHA256
 //
-// Routine events raise the counter too. The witness then ends with `since CHANGE_COUNT`.
+// Routine events raise the counter too. The counter file then ends with `since CHANGE_COUNT`.
 
 import type { Key, Reader, Timestamp, Transaction } from "@sampan/kv/txn";
 import type { SideFiles } from "../../blobs/side-files.ts";
@@ -16,18 +16,18 @@ export interface CommitCounter {
   /** The count that covers the last change, or 0. A store that has it has lost only routine events. */
   readonly changeCount: number;
   /** The last change before the counter. A store that has it has lost only the counter. */
-  readonly change?: Trace | undefined;
+  readonly change?: CommitRef | undefined;
 }
 
-/** A receipt without the value, which must stay in the store. */
-export interface Trace {
+/** Identifies a commit by one of its writes, without the value, which must stay in the store. */
+export interface CommitRef {
   readonly commitTs: Timestamp;
   readonly key: Key;
   readonly hash: string;
 }
 
 /** Further files are ignored. Processes delete old ones long before that. */
-const witnessesMax = 256;
+const filesMax = 256;
 const prefix = "witness-";
 /** Each start adds a counter. This many are replaced by the floor. */
 export const countersMax = 64;
@@ -43,7 +43,7 @@ export async function readFloor(reader: Reader): Promise<number> {
   return (await commitCounters.get(reader, floor)) ?? 0;
 }
 
-/** Compare the witnesses with the store first, because the floor can hide a lost counter. */
+/** Compare the counter files with the store first, because the floor can hide a lost counter. */
 export async function pruneCounters(transaction: Transaction): Promise<void> {
   const counters = await transaction.scan(commitCounters.range(), { limit: countersMax });
   if (counters.length < countersMax) return;
@@ -80,21 +80,19 @@ export async function restoreCounters(
   return lost.length > 0;
 }
 
-export function writeWitness(files: SideFiles, counter: CommitCounter): Promise<void> {
+export function writeCounterFile(files: SideFiles, counter: CommitCounter): Promise<void> {
   const { process, count, changeCount, change } = counter;
-  const trace = change
-    ? [change.commitTs, Buffer.from(change.key).toString("hex"), change.hash]
-    : [];
-  const words = [count, ...trace, ...(changeCount === count ? [] : ["since", changeCount])];
+  const ref = change ? [change.commitTs, Buffer.from(change.key).toString("hex"), change.hash] : [];
+  const words = [count, ...ref, ...(changeCount === count ? [] : ["since", changeCount])];
   return files.write("epochs", prefix + process, Buffer.from(words.join(" ")));
 }
 
-export async function readWitnesses(files: SideFiles): Promise<CommitCounter[]> {
+export async function readCounterFiles(files: SideFiles): Promise<CommitCounter[]> {
   const names = (await files.list("epochs")).filter((name) => name.startsWith(prefix));
-  return Promise.all(names.slice(0, witnessesMax).map((name) => readWitness(files, name)));
+  return Promise.all(names.slice(0, filesMax).map((name) => readCounterFile(files, name)));
 }
 
-async function readWitness(files: SideFiles, name: string): Promise<CommitCounter> {
+async function readCounterFile(files: SideFiles, name: string): Promise<CommitCounter> {
   const content = await files.read("epochs", name);
   const count = counterIn(content) ?? 0;
   const [text = "", since = ""] = Buffer.from(content?.subarray(0, 512) ?? [])
@@ -108,6 +106,6 @@ async function readWitness(files: SideFiles, name: string): Promise<CommitCounte
   return { ...counter, change: { commitTs: BigInt(commitTs), key: Buffer.from(key, "hex"), hash } };
 }
 
-export function deleteWitness(files: SideFiles, process: string): Promise<void> {
+export function deleteCounterFile(files: SideFiles, process: string): Promise<void> {
   return files.delete("epochs", prefix + process);
 }

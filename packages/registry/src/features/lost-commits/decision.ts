@@ -4,7 +4,7 @@ import type { Env } from "@sampan/env";
 import type { Transaction } from "@sampan/kv/txn";
 import { type Epoch, epochRecord, type Loss, readEpoch } from "../../meta/epoch.ts";
 import { commit } from "../recovery/target.store.ts";
-import { readWitnesses, restoreCounters } from "./commit-counters.ts";
+import { readCounterFiles, restoreCounters } from "./commit-counters.ts";
 import type { Stores } from "./evidence.ts";
 
 /** Keeps all blobs, and makes the next registry begin a new epoch. */
@@ -26,10 +26,10 @@ export async function dismissLoss(transaction: Transaction, examined: Epoch): Pr
 
 /** Lets blobs be deleted again. It also settles a loss that no registry has noticed yet. */
 export async function settleLoss(env: Env, { store, blobs }: Stores): Promise<void> {
-  const witnesses = await readWitnesses(blobs.sideFiles);
+  const files = await readCounterFiles(blobs.sideFiles);
   const loss = await commit(store, "settle the lost commits", async (transaction) => {
     const epoch = await readEpoch(transaction);
-    const isUnnoticed = await restoreCounters(transaction, witnesses);
+    const isUnnoticed = await restoreCounters(transaction, files);
     epochRecord.put(transaction, null, {
       ...epoch,
       isOver: isUnnoticed || epoch.isOver === true,

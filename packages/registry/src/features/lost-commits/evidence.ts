@@ -1,4 +1,4 @@
-// What one process can prove about the store's past: its last commits, its counter, and the witnesses.
+// What one process can prove about the store's past: its last commits, its counter, and the counter files.
 
 import { createHash } from "node:crypto";
 import type { Env } from "@sampan/env";
@@ -9,16 +9,16 @@ import { isStoreFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import {
   type CommitCounter,
-  deleteWitness,
+  type CommitRef,
+  deleteCounterFile,
   findLostCounters,
   pruneCounters,
   putCounter,
+  readCounterFiles,
   readFloor,
-  readWitnesses,
-  type Trace,
-  writeWitness,
+  writeCounterFile,
 } from "./commit-counters.ts";
-import type { Receipt } from "./gated-store.ts";
+import type { RecentCommit } from "./gated-store.ts";
 
 export interface Stores {
   readonly store: Store;
@@ -29,42 +29,42 @@ export interface Gathered {
   readonly counters: readonly CommitCounter[];
   /** Those of the counters that are lost, although the change before them is not. */
   readonly harmlessCounters: readonly CommitCounter[];
-  readonly lostReceipts: readonly Receipt[];
+  readonly lostCommits: readonly RecentCommit[];
   /** False if the change before a lost counter could not be looked up, so it may or may not be lost. */
   readonly isConclusive: boolean;
-  /** False if the witnesses or a receipt could not be read in time. */
+  /** False if the counter files or a recent commit could not be read in time. */
   readonly isComplete: boolean;
-  readonly hasWitnesses: boolean;
+  readonly hasFiles: boolean;
 }
 
 /** For changes, and for housekeeping. One is not enough, since a cluster loses commits by region. */
-const receiptsMax = 8;
+const recentMax = 8;
 const gatherMsMax = 3_000;
-const remoteWitnessEveryMs = 10_000;
-/** A counter is raised one tick before its witness is due. */
+const remoteFileEveryMs = 10_000;
+/** A counter is raised one tick before its file is due. */
 const counterLeadMs = 1_000;
-/** With more witnesses than this, a process replaces them with its own. */
-const witnessesKeptMax = 16;
+/** With more counter files than this, a process replaces them with its own. */
+const filesKeptMax = 16;
 /** A versioned bucket keeps every write of a key, so a process then goes on with a new counter. */
-const witnessWritesMax = 256;
+const fileWritesMax = 256;
 
 export class Evidence {
   readonly #env: Env;
   readonly #stores: Stores;
-  #changes: Receipt[] = [];
-  #housekeeping: Receipt[] = [];
+  #changes: RecentCommit[] = [];
+  #housekeeping: RecentCommit[] = [];
   #counter: CommitCounter | null = null;
   /** How many changes and routine events this process has committed, and how many its counter covers. */
   readonly #committed = { changes: 0, events: 0 };
   #counted = { changes: 0, events: 0 };
-  #witnessed: { readonly counter: CommitCounter | null; readonly atMs: number } = {
+  #saved: { readonly counter: CommitCounter | null; readonly atMs: number } = {
     counter: null,
     atMs: Number.NEGATIVE_INFINITY,
   };
-  /** The writes of the witness since the counter got its name. */
+  /** The writes of the counter file since the counter got its name. */
   #writes = 0;
-  #witnesses: readonly CommitCounter[] = [];
-  /** The witnesses from before the counter got its name, which its own witness is to replace. */
+  #files: readonly CommitCounter[] = [];
+  /** The counter files from before the counter got its name, which its own file is to replace. */
   #replaced: readonly CommitCounter[] = [];
 
   constructor(env: Env, stores: Stores) {
@@ -76,30 +76,30 @@ export class Evidence {
     return this.#counter === null ? [] : [this.#counter];
   }
 
-  add(receipt: Receipt): void {
-    const receipts = receipt.isChange ? this.#changes : this.#housekeeping;
-    if (receipts.push(receipt) > receiptsMax) receipts.shift();
-    if (receipt.isChange) this.#committed.changes += 1;
-    else if (receipt.hasEvent) this.#committed.events += 1;
+  add(commit: RecentCommit): void {
+    const recent = commit.isChange ? this.#changes : this.#housekeeping;
+    if (recent.push(commit) > recentMax) recent.shift();
+    if (commit.isChange) this.#committed.changes += 1;
+    else if (commit.hasEvent) this.#committed.events += 1;
   }
 
-  /** Call it once the store has recorded the loss of these receipts. */
-  forget(lost: readonly Receipt[]): void {
+  /** Call it once the store has recorded the loss of these recent commits. */
+  forget(lost: readonly RecentCommit[]): void {
     this.#changes = this.#changes.filter((each) => !lost.includes(each));
     this.#housekeeping = this.#housekeeping.filter((each) => !lost.includes(each));
   }
 
   async gather(): Promise<Gathered> {
-    const receipts = [...this.#changes, ...this.#housekeeping];
-    const [witnesses, areLost] = await Promise.all([
-      this.#orNull(readWitnesses(this.#stores.blobs.sideFiles)),
-      Promise.all(receipts.map((receipt) => this.#orNull(isLost(this.#stores.store, receipt)))),
+    const recent = [...this.#changes, ...this.#housekeeping];
+    const [files, areLost] = await Promise.all([
+      this.#orNull(readCounterFiles(this.#stores.blobs.sideFiles)),
+      Promise.all(recent.map((commit) => this.#orNull(isLost(this.#stores.store, commit)))),
     ]);
-    this.#witnesses = witnesses ?? [];
-    // Blobs from before the first witness need one too.
-    if (witnesses?.length === 0) this.#committed.changes += 1;
+    this.#files = files ?? [];
+    // Blobs from before the first counter file need one too.
+    if (files?.length === 0) this.#committed.changes += 1;
     const { store } = this.#stores;
-    const counters = [...this.#witnesses, ...this.ownCounters];
+    const counters = [...this.#files, ...this.ownCounters];
     const lostCounters = await withSnapshot(store, (reader) => findLostCounters(reader, counters));
     const changes = await Promise.all(
       lostCounters.map(({ change }) => change && this.#orNull(lookUp(store, change))),
@@ -107,29 +107,29 @@ export class Evidence {
     return {
       counters,
       harmlessCounters: lostCounters.filter((_, at) => changes[at] === "found"),
-      lostReceipts: receipts.filter((_, at) => areLost[at]),
+      lostCommits: recent.filter((_, at) => areLost[at]),
       isConclusive: !changes.includes(null),
-      isComplete: witnesses !== null && !areLost.includes(null),
-      hasWitnesses: witnesses !== null,
+      isComplete: files !== null && !areLost.includes(null),
+      hasFiles: files !== null,
     };
   }
 
-  /** A pinned server cannot go back unnoticed, so it needs no more counters than there are witnesses. */
+  /** A pinned server cannot go back unnoticed, so it needs a new counter only when its file is due. */
   async raiseCounterIfDue(): Promise<boolean> {
     const { store, blobs } = this.#stores;
     const canWait = blobs.isRemote === true && store.history?.pin !== undefined;
-    const dueMs = this.#witnessed.atMs + remoteWitnessEveryMs - counterLeadMs;
+    const dueMs = this.#saved.atMs + remoteFileEveryMs - counterLeadMs;
     return (canWait && this.#env.clock.monotonic() < dueMs) || (await this.raiseCounter());
   }
 
-  async updateWitnessIfDue(): Promise<void> {
-    const isRecent = this.#env.clock.monotonic() - this.#witnessed.atMs < remoteWitnessEveryMs;
-    if (this.#stores.blobs.isRemote !== true || !isRecent) await this.updateWitness();
+  async updateFileIfDue(): Promise<void> {
+    const isRecent = this.#env.clock.monotonic() - this.#saved.atMs < remoteFileEveryMs;
+    if (this.#stores.blobs.isRemote !== true || !isRecent) await this.updateFile();
   }
 
   /** Returns false, and writes nothing, if the store lacks the previous counter or a recent change. */
   readonly raiseCounter = oneAtATime(() => this.#raiseCounter());
-  readonly updateWitness = oneAtATime(() => this.#updateWitness());
+  readonly updateFile = oneAtATime(() => this.#updateFile());
 
   async #raiseCounter(): Promise<boolean> {
     const committed = { ...this.#committed };
@@ -139,16 +139,15 @@ export class Evidence {
     const last = this.#changes.at(-1);
     if (last !== undefined && (await isLost(store, last))) return false;
     const before = this.#counter;
-    const isNew = before === null || this.#writes >= witnessWritesMax;
+    const isNew = before === null || this.#writes >= fileWritesMax;
     const process = isNew ? this.#env.random.uuid() : before.process;
-    const { counter: witnessed } = this.#witnessed;
-    // A change that the old name's witness lacks moves to the new name.
-    const coversChange = hasChange || (isNew && before?.changeCount !== witnessed?.changeCount);
-    const change = last && traceOf(last);
+    const { counter: saved } = this.#saved;
+    // A change that the old name's counter file lacks moves to the new name.
+    const coversChange = hasChange || (isNew && before?.changeCount !== saved?.changeCount);
+    const change = last && refOf(last);
     const outcome = await store.transact(async (transaction) => {
       if ((await findLostCounters(transaction, this.ownCounters)).length > 0) return null;
-      if (isNew && (before !== null || this.#witnesses.length > 0))
-        await pruneCounters(transaction);
+      if (isNew && (before !== null || this.#files.length > 0)) await pruneCounters(transaction);
       const count = Math.max(before?.count ?? 0, await readFloor(transaction)) + 1;
       const earlier = isNew ? 0 : before.changeCount;
       const next = { process, count, changeCount: coversChange ? count : earlier, change };
@@ -162,25 +161,25 @@ export class Evidence {
     if (!isNew) return true;
     this.#writes = 0;
     if (before !== null) this.#replaced = [...this.#replaced, before];
-    else if (this.#witnesses.length > witnessesKeptMax) this.#replaced = this.#witnesses;
+    else if (this.#files.length > filesKeptMax) this.#replaced = this.#files;
     return true;
   }
 
-  async #updateWitness(): Promise<void> {
+  async #updateFile(): Promise<void> {
     const { sideFiles, isRemote } = this.#stores.blobs;
     const counter = this.#counter;
     const nowMs = this.#env.clock.monotonic();
-    if (counter === null || counter === this.#witnessed.counter) return;
+    if (counter === null || counter === this.#saved.counter) return;
     // A store that loses an older counter loses this one too. But if this one covers no change, its
     // loss would look harmless.
     const covered = this.#replaced.filter(
       ({ changeCount }) => counter.changeCount > 0 || changeCount === 0,
     );
-    await writeWitness(sideFiles, counter);
-    this.#witnessed = { counter, atMs: nowMs };
+    await writeCounterFile(sideFiles, counter);
+    this.#saved = { counter, atMs: nowMs };
     if (isRemote === true) this.#writes += 1;
     for (const older of covered) {
-      await deleteWitness(sideFiles, older.process);
+      await deleteCounterFile(sideFiles, older.process);
       this.#replaced = this.#replaced.filter((each) => each !== older);
     }
   }
@@ -212,21 +211,21 @@ function hashOf(value: Uint8Array | null): string {
   return value === null ? "deleted" : createHash("sha256").update(value).digest("hex");
 }
 
-function traceOf({ commitTs, key, value }: Receipt): Trace {
+function refOf({ commitTs, key, value }: RecentCommit): CommitRef {
   return { commitTs, key, hash: hashOf(value) };
 }
 
 /** The counter covers a commit that is too old to look up. */
-async function isLost(store: Store, receipt: Receipt): Promise<boolean> {
-  return (await lookUp(store, traceOf(receipt))) === "lost";
+async function isLost(store: Store, commit: RecentCommit): Promise<boolean> {
+  return (await lookUp(store, refOf(commit))) === "lost";
 }
 
 /** Reads at the commit's own timestamp, so later writes make no difference. */
-async function lookUp(store: Store, trace: Trace): Promise<"found" | "lost" | "too-old"> {
+async function lookUp(store: Store, ref: CommitRef): Promise<"found" | "lost" | "too-old"> {
   try {
-    const snapshot = await store.snapshot(trace.commitTs);
-    const value = await snapshot.get(trace.key).finally(() => snapshot.release());
-    return hashOf(value) === trace.hash ? "found" : "lost";
+    const snapshot = await store.snapshot(ref.commitTs);
+    const value = await snapshot.get(ref.key).finally(() => snapshot.release());
+    return hashOf(value) === ref.hash ? "found" : "lost";
   } catch (error) {
     if (!(error instanceof StoreError && error.code.startsWith("snapshot-too-"))) throw error;
     return error.code === "snapshot-too-new" ? "lost" : "too-old";

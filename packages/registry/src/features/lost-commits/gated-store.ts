@@ -26,7 +26,7 @@ const idKeys = sequences
   .map((name) => lastNumbers.key(name));
 
 /** One write of a commit, by which the commit can be looked up later. */
-export interface Receipt {
+export interface RecentCommit {
   readonly commitTs: Timestamp;
   readonly key: Key;
   readonly value: Uint8Array | null;
@@ -48,9 +48,9 @@ export interface Gate {
   /** Returns null if the store can be used at once. It uses the store, so no transaction may call it. */
   wait(use: "read" | "write"): Promise<void> | null;
   onFailure(error: unknown): void;
-  onCommit(receipt: Receipt): void;
+  onCommit(commit: RecentCommit): void;
   /** Records the commits so far beside the blobs, so that their loss is noticed even after a crash. */
-  witness(): Promise<void>;
+  saveCounter(): Promise<void>;
 }
 
 type FullStore = Store & Partial<LongSnapshots>;
@@ -168,7 +168,7 @@ async function transactOnce<T>(
       gate.onCommit({ ...copies, isChange, hasEvent, commitTs: outcome.commitTs });
       last.end?.();
       // Tokens and clients refer to an ID, so it must never be given to another object.
-      if (takesId) await gate.witness();
+      if (takesId) await gate.saveCounter();
     }
     return outcome;
   } finally {
@@ -178,7 +178,7 @@ async function transactOnce<T>(
 
 class ObservedTransaction implements Transaction {
   /** The last write that makes the commit a change, or else the last write. */
-  write: Omit<Receipt, "commitTs" | "hasEvent"> | null = null;
+  write: Omit<RecentCommit, "commitTs" | "hasEvent"> | null = null;
   hasEvent = false;
   takesId = false;
   readonly #inner: Transaction;

@@ -179,16 +179,19 @@ check("a store that refuses the new epoch serves reads", async ({ start, server 
   assert.deepEqual([(await change(store)).type, steps], ["committed", ["begin", "change"]]);
 });
 
-check("witnesses that cannot be read stop deletions, but no commit", async ({ start, disk }) => {
-  const sideFiles = { ...disk.sideFiles, list: () => new Promise<string[]>(() => undefined) };
-  const { store, blobs } = start(overriding(disk, { sideFiles }));
-  assert.equal((await change(store)).type, "committed");
-  assert.equal(await blobs.mayDelete?.(), false);
-  sideFiles.list = async () => [];
-  assert.equal(await blobs.mayDelete?.(), true);
-});
+check(
+  "counter files that cannot be read stop deletions, but no commit",
+  async ({ start, disk }) => {
+    const sideFiles = { ...disk.sideFiles, list: () => new Promise<string[]>(() => undefined) };
+    const { store, blobs } = start(overriding(disk, { sideFiles }));
+    assert.equal((await change(store)).type, "committed");
+    assert.equal(await blobs.mayDelete?.(), false);
+    sideFiles.list = async () => [];
+    assert.equal(await blobs.mayDelete?.(), true);
+  },
+);
 
-check("a bucket gets a witness every 10 s under load, and none when idle", async (scene) => {
+check("a bucket gets a counter file every 10 s under load, and none when idle", async (scene) => {
   let writes = 0;
   let counters = 0;
   async function write(_folder: string, _name: string, content: Uint8Array): Promise<void> {
@@ -253,7 +256,8 @@ check("no key of a bucket is rewritten often, and a change outlasts its key", as
   await read();
   const goBack = await scene.copy();
   async function commit(times: number, each: typeof pull): Promise<number> {
-    for (let count = 0; count < times; count += 1) await each(store).then(() => watch.witness());
+    for (let count = 0; count < times; count += 1)
+      await each(store).then(() => watch.saveCounter());
     return (await sideFiles.list("epochs")).length;
   }
   assert.deepEqual([await commit(300, change), await commit(600, pull)], [1, 2]);
@@ -263,7 +267,7 @@ check("no key of a bucket is rewritten often, and a change outlasts its key", as
   assert.equal(await scene.findings(), 1);
 });
 
-check("the witnesses of earlier processes do not pile up", async ({ start, disk }) => {
+check("the counter files of earlier processes do not pile up", async ({ start, disk }) => {
   for (let starts = 0; starts < 20; starts += 1) {
     const { store, runFor } = start();
     await change(store);

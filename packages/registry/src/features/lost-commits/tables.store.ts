@@ -9,7 +9,7 @@ export function counterIn(value: Uint8Array | null): number | null {
   return match && Number(match[1]);
 }
 
-/** A missing or damaged counter counts as 0, so its witness reports a loss and writes it again. */
+/** A missing or damaged counter counts as 0, so its counter file reports a loss and writes it again. */
 export const commitCounters = table<string, number>({
   prefix: ["epoch", 2],
   key: { encode: (process) => process, decode: (key) => key.rest() },

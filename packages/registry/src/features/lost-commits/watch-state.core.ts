@@ -24,17 +24,17 @@ export interface WatchState extends Position {
   readonly reloadedMs: number | null;
 }
 
-export interface Comparison extends Observation {
+export interface Check extends Observation {
   readonly stored: Epoch;
   /** False if the timeline, or the change behind a lost counter, could not be read. */
   readonly isConclusive: boolean;
-  /** False if the witnesses or a receipt could not be read. */
+  /** False if the counter files or a recent commit could not be read. */
   readonly isComplete: boolean;
 }
 
 export type WatchEvent =
   | { readonly type: "outage" | "server-changed" | "mismatch" }
-  | { readonly type: "compared" | "recorded" | "not-recorded"; readonly found: Comparison }
+  | { readonly type: "compared" | "recorded" | "not-recorded"; readonly found: Check }
   | { readonly type: "reloaded"; readonly next: WatchState };
 
 export type WatchAction =
@@ -86,7 +86,7 @@ export function step(state: WatchState, event: WatchEvent, nowMs: number): Trans
   }
 }
 
-function judge(state: WatchState, found: Comparison, nowMs: number): Transition {
+function judge(state: WatchState, found: Check, nowMs: number): Transition {
   const { stored, lost } = found;
   if (!found.isConclusive) return serveReads(state, found, nowMs);
   const isNeeded = needsNewEpoch(stored, state, found);
@@ -108,7 +108,7 @@ function judge(state: WatchState, found: Comparison, nowMs: number): Transition 
   return follow(state, { ...state, ...next, reloadedMs: null }, stored, nowMs);
 }
 
-function enter(state: WatchState, found: Comparison, nowMs: number): Transition {
+function enter(state: WatchState, found: Check, nowMs: number): Transition {
   const { stored, timeline } = found;
   const phase = found.isComplete ? "open" : "incomplete";
   const known = { id: stored.id, timeline };
@@ -128,7 +128,7 @@ function follow(state: WatchState, next: WatchState, stored: Epoch, nowMs: numbe
 }
 
 /** The new timeline does not become the known one, so the next check still sees the change. */
-function serveReads(state: WatchState, found: Comparison, nowMs: number): Transition {
+function serveReads(state: WatchState, found: Check, nowMs: number): Transition {
   const { stored } = found;
   const known = state.known ?? { id: stored.id, timeline: stored.timeline };
   const next: WatchState = { ...state, phase: "read-only", known };

@@ -14,10 +14,10 @@ import { commit } from "../recovery/target.store.ts";
 import { isInstalled } from "../system/installation.store.ts";
 import { findLostCounters, restoreCounters } from "./commit-counters.ts";
 import { Evidence, type Gathered, type Stores } from "./evidence.ts";
-import type { Gate, Receipt } from "./gated-store.ts";
+import type { Gate, RecentCommit } from "./gated-store.ts";
 import { needsNewEpoch, successorOf, withLostChanges } from "./verdict.core.ts";
 import {
-  type Comparison,
+  type Check,
   initialState,
   isAtLimit,
   step,
@@ -32,7 +32,7 @@ const alertMs = 30_000;
 /** A cluster can be recovered without failing a request. This is well within the grace of orphans. */
 const identifyMs = 60_000;
 /** A blob store that hangs delays a stop or a new ID by this much. */
-const witnessMsMax = 2_000;
+const saveMsMax = 2_000;
 
 export class EpochWatch implements Gate, Epochs {
   generation = 0;
@@ -47,7 +47,7 @@ export class EpochWatch implements Gate, Epochs {
   #state = initialState;
   #checking: Promise<void> | null = null;
   #server: string | null = null;
-  /** The witnesses have not been compared with this server. */
+  /** The counter files have not been compared with this server. */
   #isNewServer = true;
   #uncheckedMs: number | null = null;
   #pollDueMs = 0;
@@ -102,8 +102,8 @@ export class EpochWatch implements Gate, Epochs {
       this.#send({ type: "outage" });
   }
 
-  onCommit(receipt: Receipt): void {
-    this.#evidence.add(receipt);
+  onCommit(commit: RecentCommit): void {
+    this.#evidence.add(commit);
   }
 
   async run(signal: AbortSignal, runner = new LoopRunner(this.#env)): Promise<void> {
@@ -112,28 +112,28 @@ export class EpochWatch implements Gate, Epochs {
     const loops = [
       loop({ name: "check for lost commits", effects: "none", ...timing, run: () => this.#tick() }),
       loop({
-        name: "witness of commits",
+        name: "saving of the commit counter",
         effects: "none",
         ...timing,
-        run: () => this.#evidence.updateWitnessIfDue(),
+        run: () => this.#evidence.updateFileIfDue(),
       }),
     ];
     await runner.run(loops, signal);
-    await this.witness();
+    await this.saveCounter();
   }
 
-  async witness(): Promise<void> {
+  async saveCounter(): Promise<void> {
     const write = async (): Promise<void> => {
       const { phase } = this.#state;
       if (phase === "open" || phase === "postponed") await this.#evidence.raiseCounter();
-      await this.#evidence.updateWitness();
+      await this.#evidence.updateFile();
     };
     const writing = write().catch((error: unknown) => {
       if (!isStoreFailure(error)) throw error;
       // The readiness probes already report a store that is down.
       this.#env.log.debug("cannot check for lost commits", { error: errorMessage(error) });
     });
-    await waitAtMost(this.#env, witnessMsMax, writing);
+    await waitAtMost(this.#env, saveMsMax, writing);
   }
 
   #send(event: WatchEvent): WatchAction | undefined {
@@ -198,7 +198,7 @@ export class EpochWatch implements Gate, Epochs {
     } else this.#alertUntilMs = this.#env.clock.monotonic() + alertMs;
     const timeline = await this.#pinServer();
     const gathered = await this.#evidence.gather();
-    if (this.#isNewServer && !gathered.hasWitnesses) this.#uncheckedMs ??= this.#env.clock.now();
+    if (this.#isNewServer && !gathered.hasFiles) this.#uncheckedMs ??= this.#env.clock.now();
     const compare = (reader: Reader) => compareWith(reader, gathered, timeline);
     const found = await withSnapshot(store, compare);
     let action = this.#send({ type: "compared", found });
@@ -206,7 +206,7 @@ export class EpochWatch implements Gate, Epochs {
     if (action?.type === "record") {
       try {
         const stored = await this.#record(gathered, compare, action.mayBegin);
-        this.#evidence.forget(gathered.lostReceipts);
+        this.#evidence.forget(gathered.lostCommits);
         const type = stored.isOver === true ? "not-recorded" : "recorded";
         action = this.#send({ type, found: { ...found, stored } });
       } catch (error) {
@@ -220,7 +220,7 @@ export class EpochWatch implements Gate, Epochs {
       for (const change of this.#changeSteps) change();
       this.#send({ type: "reloaded", next: action.next });
     }
-    if (gathered.hasWitnesses) [this.#isNewServer, this.#uncheckedMs] = [false, null];
+    if (gathered.hasFiles) [this.#isNewServer, this.#uncheckedMs] = [false, null];
     if (this.#state.phase !== "read-only") return;
     const reason = found.isConclusive
       ? "the metadata store may have lost commits too often; retry in a minute"
@@ -278,14 +278,14 @@ export class EpochWatch implements Gate, Epochs {
   }
 }
 
-interface Compared extends Comparison {
-  /** The timestamps of the last lost changes. One is undefined if its witness lacks it. */
+interface Compared extends Check {
+  /** The timestamps of the last lost changes. One is undefined if its counter file lacks it. */
   readonly lostTs: readonly (bigint | undefined)[];
 }
 
 async function compareWith(
   reader: Reader,
-  { counters, harmlessCounters, lostReceipts, isConclusive, isComplete }: Gathered,
+  { counters, harmlessCounters, lostCommits, isConclusive, isComplete }: Gathered,
   timeline: string | null | undefined,
 ): Promise<Compared> {
   const [stored, lostCounters] = await Promise.all([
@@ -295,7 +295,7 @@ async function compareWith(
   const doubtful = lostCounters.filter((counter) => !harmlessCounters.includes(counter));
   const lostTs = [
     ...(await findLostCounters(reader, doubtful, "changeCount")).map((it) => it.change?.commitTs),
-    ...lostReceipts.filter(({ isChange }) => isChange).map(({ commitTs }) => commitTs),
+    ...lostCommits.filter(({ isChange }) => isChange).map(({ commitTs }) => commitTs),
   ];
   const seen = {
     stored,
@@ -305,5 +305,5 @@ async function compareWith(
     lostTs,
   };
   if (lostTs.length > 0) return { ...seen, lost: "change" };
-  return { ...seen, lost: lostReceipts.length + lostCounters.length > 0 ? "housekeeping" : null };
+  return { ...seen, lost: lostCommits.length + lostCounters.length > 0 ? "housekeeping" : null };
 }

@@ -43,7 +43,7 @@ interface Generation<I> {
   closed?: Promise<void>;
 }
 
-/** `store` must be a plain object. `create` gets a view of the store that refuses writes once its instance has been replaced. */
+/** `create` gets a copy of the plain object `store` that refuses writes once its instance is replaced. */
 export function renewing<S extends Store, I extends Renewable>(
   env: Env,
   { store, onChange }: { readonly store: S; onChange(step: () => void): void },

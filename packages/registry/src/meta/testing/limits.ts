@@ -14,7 +14,7 @@ import {
 import {
   countersMax,
   putCounter,
-  writeWitness,
+  writeCounterFile,
 } from "../../features/lost-commits/commit-counters.ts";
 import { runTransaction } from "../outcome.ts";
 
@@ -46,5 +46,5 @@ export async function fillLimits(store: Store, files: SideFiles): Promise<void> 
     return ok(null);
   });
   assert(stored.ok, "the records are stored");
-  for (const counter of counters) await writeWitness(files, counter);
+  for (const counter of counters) await writeCounterFile(files, counter);
 }

@@ -81,7 +81,7 @@ function createScene({ env, calm }: MetaWorld) {
         await store.transact(async (it) => page.map(({ key, value }) => it.put(key, value)));
       }
       return async (): Promise<void> => {
-        await scene.watch.witness();
+        await scene.watch.saveCounter();
         server = store;
         scene.restart();
         assert.equal(await scene.isHeld(), isNoticed);
