@@ -41,6 +41,8 @@ export class Barriers {
   #byId: Map<string, Stored>;
   /** The barriers' clock is PD's running time plus this. */
   #offsetMs: number;
+  /** False if the stored reading of that clock may be missing or wrong. */
+  #isClockSaved = false;
 
   private constructor(engine: Engine, time: BarrierTime, stored: Stored[], clockMs: number) {
     this.#engine = engine;
@@ -53,10 +55,11 @@ export class Barriers {
     const records = await readRecords(engine, barrierPrefix);
     const stored = records.map(({ key, value }) => decode(key, value));
     const saved = tryParseJsonObject(`${await engine.get("raft", barrierClockKey, null)}`);
-    // The running time goes back if its last save was lost.
-    const ranMs = Math.max(0, time.watchedMs() - Number(saved?.["watchedMs"]));
-    const clockMs = Number(saved?.["clockMs"]) + ranMs;
-    return new Barriers(engine, time, stored, Number.isNaN(clockMs) ? time.earliestMs() : clockMs);
+    const { clockMs, watchedMs } = saved ?? {};
+    if (typeof clockMs !== "number" || typeof watchedMs !== "number")
+      return new Barriers(engine, time, stored, time.earliestMs());
+    // The running time goes back if its last save was lost, or if PD was rebuilt.
+    return new Barriers(engine, time, stored, clockMs + Math.max(0, time.watchedMs() - watchedMs));
   }
 
   /** Includes the expired barriers that are still stored. */
@@ -76,18 +79,27 @@ export class Barriers {
     );
   }
 
+  /** Stores a barrier, replacing one with the same ID. */
+  set(barrier: Barrier): Promise<void> {
+    return this.#write(barrier);
+  }
+
+  /** Deletes the expired barriers, so that none returns with a leader whose running time is behind. */
+  async tidy(): Promise<void> {
+    const isTidy =
+      this.#isClockSaved && this.#lagMs() === 0 && this.all().every(({ ttlMs }) => ttlMs > 0);
+    if (this.#byId.size > 0 && !isTidy) await this.#write(null);
+  }
+
   /**
-   * Stores a barrier, replacing one with the same ID, and deletes all expired barriers.
-   *
-   * The stored format has Unix times. So after an outage or a leap, this also moves the barriers' clock
+   * The stored format has Unix times. So after an outage or a leap, a write also moves the barriers' clock
    * to the cluster's time, and every expiry by as much.
    */
-  async set({ id, timestamp, ttlMs }: Barrier): Promise<void> {
+  async #write(added: Barrier | null): Promise<void> {
     const watchedMs = this.#time.watchedMs();
     const beforeMs = watchedMs + this.#offsetMs;
-    const lagMs = this.#time.nowMs() - beforeMs;
-    const shiftMs = Math.abs(lagMs) > skewMsMax ? lagMs : 0;
-    const clockMs = beforeMs + shiftMs;
+    const lagMs = this.#lagMs();
+    const clockMs = beforeMs + lagMs;
     const next = new Map<string, Stored>();
     const batch = createWriteBatch();
     const put = (stored: Stored): void => {
@@ -95,16 +107,25 @@ export class Barriers {
       batch.put("raft", keyOf(stored.id), encode(stored));
     };
     for (const other of this.#byId.values()) {
-      if (other.id === id) continue;
+      if (other.id === added?.id) continue;
       if (other.expiresAtMs <= beforeMs) batch.delete("raft", keyOf(other.id));
-      else if (shiftMs === 0) next.set(other.id, other);
-      else put({ ...other, expiresAtMs: other.expiresAtMs + shiftMs });
+      else if (lagMs === 0 && this.#isClockSaved) next.set(other.id, other);
+      else put({ ...other, expiresAtMs: other.expiresAtMs + lagMs });
     }
-    put({ id, timestamp, expiresAtMs: clockMs + ttlMs });
+    if (added !== null) put({ ...added, expiresAtMs: clockMs + added.ttlMs });
     batch.put("raft", barrierClockKey, Buffer.from(JSON.stringify({ clockMs, watchedMs })));
+    // A write that fails may have been applied.
+    this.#isClockSaved = false;
     await this.#engine.write(batch, { sync: true });
+    this.#isClockSaved = true;
     this.#byId = next;
-    this.#offsetMs += shiftMs;
+    this.#offsetMs += lagMs;
+  }
+
+  /** Returns how far the barriers' clock is behind the cluster's time, or 0 if that is only skew. */
+  #lagMs(): number {
+    const lagMs = this.#time.nowMs() - this.#time.watchedMs() - this.#offsetMs;
+    return Math.abs(lagMs) > skewMsMax ? lagMs : 0;
   }
 
   /** Returns the deleted barrier, or null if there was none. */

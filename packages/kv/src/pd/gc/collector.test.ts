@@ -5,6 +5,7 @@ import { test } from "node:test";
 import { createSimulatedWorld } from "@sampan/env/simulated";
 import { collectionVersion, composeTimestamp } from "../../core/index.ts";
 import { createMemoryEngine } from "../../engine/memory.ts";
+import { createWriteBatch } from "../../engine/write-batch.ts";
 import { ClusterTime } from "../../timestamps/cluster-time.ts";
 import type { EtcdKeys } from "../etcd/etcd.ts";
 import { clockHistoryKey } from "../records.ts";
@@ -20,6 +21,13 @@ class Cluster {
   readonly world = createSimulatedWorld(1);
   readonly #engine = createMemoryEngine(this.world.env, {});
   aheadMs = 0;
+
+  /** A rebuild of PD copies the barriers, but not the history of the clock. */
+  rebuild() {
+    const batch = createWriteBatch();
+    batch.delete("raft", clockHistoryKey);
+    return this.#engine.write(batch, { sync: true });
+  }
 
   async lead() {
     const { env } = this.world;
@@ -102,6 +110,29 @@ test("a barrier that was set under a wrong clock keeps its TTL after the correct
     const minutes = second.safePoints.barriers().map(({ ttlMs }) => Math.round(ttlMs / minute));
     assert.deepEqual(minutes, [50, 5]);
     await second.stop();
+  };
+  return cluster.world.drive(run());
+});
+
+test("a rebuild of PD revives no barrier, and the others still expire across restarts", () => {
+  const cluster = new Cluster();
+  const { clock } = cluster.world.env;
+  const run = async () => {
+    let leader = await cluster.lead();
+    await clock.sleep(2 * hour);
+    await leader.hold("dead", 5 * minute);
+    await leader.hold("stopped", 40 * minute);
+    await clock.sleep(10 * minute);
+    await leader.stop();
+    await cluster.rebuild();
+    const standing = [];
+    for (let restart = 0; restart < 3; restart++) {
+      leader = await cluster.lead();
+      standing.push(leader.safePoints.barriers().map(({ id }) => id));
+      await clock.sleep(20 * minute);
+      await leader.stop();
+    }
+    assert.deepEqual(standing, [["stopped"], ["stopped"], []]);
   };
   return cluster.world.drive(run());
 });

@@ -196,6 +196,8 @@ export class Collector {
       ...(askedMs > 0 && { registryLifeTimeMs: askedMs }),
       ...(this.#hasTidb() && this.#ownership.owner === "unknown" && { owner: "pd" }),
     });
+    // This follows the stored ownership, which expired barriers are evidence for.
+    await this.#deps.safePoints.tidyBarriers();
     const pauses = this.#pauses();
     const has = (...some: GcPause[]): boolean => some.some((pause) => pauses.includes(pause));
     if (has("tidb", "other-program", "restore", "upgrade")) this.#sinceMs = nowMs;

@@ -87,6 +87,10 @@ export class SafePoints {
     });
   }
 
+  tidyBarriers(): Promise<void> {
+    return this.#mutex.run(() => this.#barriers.tidy());
+  }
+
   deleteBarrier(id: string): Promise<Barrier | null> {
     return this.#mutex.run(() => this.#barriers.delete(id));
   }
