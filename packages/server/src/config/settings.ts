@@ -181,7 +181,7 @@ export const settings = {
       "push.",
   }),
   trashRetention: optional(durationOrOff({ min: "1s", max: "365d" }), {
-    absent: "7d; off after an upgrade",
+    absent: "7d",
     description:
       "How long deleted artifacts stay in the recycle bin. The system setting `trash_retention` " +
       "and a project's own period override it. A shorter period also applies to what is in the " +
