@@ -17,7 +17,8 @@ import {
   type HttpClient,
   jsonOf,
 } from "./distribution/testing/http-client.ts";
-import { createHttpServer, createRegistry, initialise } from "./registry.ts";
+import { createHttpServer, initialise } from "./index.ts";
+import { createRegistry } from "./registry.ts";
 
 const password = "correct-horse-1";
 const trustedProxies = [{ address: "127.0.0.1", bits: 32, family: "ipv4" }] as const;

@@ -7,7 +7,7 @@ import type { RepositoryName } from "@sampan/oci/model";
 import type { RepositoryAction } from "../core/rbac.ts";
 import type { Scope } from "../core/scope.ts";
 import type { Configuration } from "../features/configuration/configuration.core.ts";
-import { adminId, adminName } from "../features/system/installation.store.ts";
+import { adminId, adminName } from "../features/users/tables.store.ts";
 import type { NoteUser } from "../http/access-log.ts";
 import { clientOf } from "../http/client-address.ts";
 import { type AccountUses, createAccountUses } from "./account-uses.ts";

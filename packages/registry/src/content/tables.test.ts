@@ -1,24 +1,38 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import test from "node:test";
+import { projectTables } from "../features/areas/project-tables.ts";
 import { bytes, featurePrefix } from "../meta/keys.ts";
 import { findUndeclared } from "../meta/testing/undeclared.ts";
+import { contentTables } from "./manifest-tables.ts";
 import { tables } from "./tables.ts";
 
-test("table-files.ts lists every table of the source", () => {
+test("every table of the source is in a table-files.ts", async () => {
   const source = new URL("../../src/", import.meta.url);
-  const read = (file: string) => readFileSync(new URL(file, source), "utf8");
-  const list = read("content/table-files.ts");
   let declared = 0;
   for (const file of readdirSync(source, { recursive: true, encoding: "utf8" })) {
-    if (!file.endsWith(".ts") || /\.test\.ts$|testing\/|^meta\/table\.ts$/.test(file)) continue;
-    const text = read(file);
-    if (!/import {[^}]*\b(table|setting)\b[^}]*} from "[^"]*\/table\.ts"/.test(text)) continue;
-    const count = text.match(/^export const \w+(:[^=]*)? =\s+(table|setting)[(<]/gm)?.length ?? 0;
-    declared += count;
-    assert.ok(count > 0 && list.includes(file.replace(/^content\//, "")), `${file} is not listed`);
+    if (!file.endsWith(".ts") || /\.test\.ts$|testing\//.test(file)) continue;
+    const text = readFileSync(new URL(file, source), "utf8");
+    for (const [, exported, name] of text.matchAll(
+      /^(export )?const (\w+)(?::[^=]*)? =\s+(?:table|setting)[(<]/gm,
+    )) {
+      const found = exported && (await import(`../${file.replace(/ts$/, "js")}`))[name as string];
+      assert.ok(tables.includes(found), `${name} in ${file} is not exported or not listed`);
+      declared += 1;
+    }
   }
-  assert.ok(tables.length >= declared, "a table is not exported");
+  assert.equal(declared, new Set(tables).size);
+});
+
+test("the area that deletes an owner sees every table that goes with it", () => {
+  for (const table of tables) {
+    const { deletedWith = {} } = table.spec;
+    const owners = deletedWith === "manifest" ? [deletedWith] : Object.keys(deletedWith);
+    for (const owner of owners) {
+      const seen = owner === "manifest" ? contentTables : projectTables;
+      assert.ok(seen.includes(table), `${table.spec.name} would outlive its ${owner}`);
+    }
+  }
 });
 
 test("no two tables have the same prefix", () => {

@@ -1,12 +1,12 @@
 // The dependencies of the /v2/ handlers, and the extension points among them.
 
 import type { Env } from "@sampan/env";
-import type { Store } from "@sampan/kv/txn";
+import type { Reader, Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import type { Auth } from "../auth/auth.ts";
 import type { BlobStore } from "../blobs/blobs.ts";
 import type { BlobCache } from "../blobs/cache/cache.ts";
-import type { PurgeGate } from "../features/comparison/gate.ts";
+import type { ManifestStat } from "../content/manifests/manifests.ts";
 import type { PullCounter } from "../features/pulls/pulls.job.ts";
 import type { ConcurrencyLimit, PerClientLimit } from "./concurrency-limit.ts";
 import type { DamageChecks } from "./damage-checks.ts";
@@ -107,3 +107,15 @@ export type ResolveName = (
 
 /** Runs before a manifest is stored. Returns a refusal if the push would take a name from a mirror. */
 export type CheckPush = (name: RepositoryName) => Promise<Reply | null>;
+
+export interface PurgeGate {
+  /** Returns null if no request has to wait. */
+  pass(repository: RepositoryName): null | Promise<void>;
+  /** Returns true if the manifest, or the original of this eStargz copy, is about to be purged again. */
+  hides(reader: Reader, repository: RepositoryName, manifest: Shown): false | Promise<Hidden>;
+}
+
+/** `undecided` asks the client to try again. */
+export type Hidden = boolean | "undecided";
+
+export type Shown = Pick<ManifestStat, "digest" | "origin" | "pushedMs">;

@@ -10,12 +10,17 @@ import type { BlobBody, BlobStore } from "../blobs/blobs.ts";
 import { type BlobCache, type BlobCacheOptions, createBlobCache } from "../blobs/cache/cache.ts";
 import { createCacheMetrics } from "../blobs/cache/metrics.ts";
 import type { OpenLocalRepository } from "../content/repositories/local-repository.ts";
-import type { PurgeGate } from "../features/comparison/gate.ts";
 import type { PullCounter } from "../features/pulls/pulls.job.ts";
 import type { OriginOf } from "../http/origin.ts";
 import type { RequestOutcomes } from "../http/outcomes.ts";
 import { ConcurrencyLimit, PerClientLimit } from "./concurrency-limit.ts";
-import type { CheckPush, DistributionContext, FindMissHandler, ResolveName } from "./context.ts";
+import type {
+  CheckPush,
+  DistributionContext,
+  FindMissHandler,
+  PurgeGate,
+  ResolveName,
+} from "./context.ts";
 import { createDamageChecks } from "./damage-checks.ts";
 import { createDeletionGate } from "./deletion-gate.ts";
 import { createDistribution, type Distribution } from "./distribution.ts";

@@ -5,7 +5,7 @@ import { mock } from "node:test";
 import { trustedTime } from "@sampan/env";
 import { computeDigest } from "@sampan/oci/model";
 import type { ProjectName } from "../core/project-name.ts";
-import { createProject } from "../features/projects/projects.store.ts";
+import { createProject } from "../features/projects/project-creation.store.ts";
 import { readQuota } from "../features/quotas/quotas.store.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 import {

@@ -11,7 +11,7 @@ import { userIdentity } from "../auth/verification/revalidation.ts";
 import type { ProjectName } from "../core/project-name.ts";
 import { parseScopes } from "../core/scope.ts";
 import { addMember } from "../features/members/members.store.ts";
-import { createProject } from "../features/projects/projects.store.ts";
+import { createProject } from "../features/projects/project-creation.store.ts";
 import { createUser, findUser } from "../features/users/users.store.ts";
 import { type Answer, jsonOf } from "./testing/http-client.ts";
 import { ociIndex, type RegistryWorld, worldTest } from "./testing/registry-world.ts";

@@ -24,3 +24,6 @@ export function emitJobEvent(
   const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
   outbox.add({ type: "managed", ...event, project: null });
 }
+
+/** The user name of the cache's writes and evictions in the audit log. */
+export const proxyCacheActor = "proxy-cache";

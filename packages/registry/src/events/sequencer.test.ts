@@ -10,7 +10,7 @@ import { createMemoryEngine } from "@sampan/kv/engine/memory";
 import { type Store, StoreError, type Transaction } from "@sampan/kv/txn";
 import { strictStorm } from "@sampan/kv/txn/strict";
 import type { ProjectName } from "../core/project-name.ts";
-import { createProject } from "../features/projects/projects.store.ts";
+import { createProject } from "../features/projects/project-creation.store.ts";
 import { runLoops } from "../meta/loop-runner.ts";
 import { entriesOf } from "../meta/testing/invariants.ts";
 import type { MetaWorld } from "../meta/testing/meta-world.ts";

@@ -1,18 +1,14 @@
-// What a folder in features/ gives to the registry. Its index.ts returns this, and registry.ts runs it.
+// What a feature gives to the registry. Its feature.ts returns this, and registry.ts runs it.
 
 import type { HealthCheck } from "@sampan/env/health";
 import type { LoginProvider } from "../auth/external/login-provider.ts";
-import type { PullCheck } from "../auth/permissions/pull-check.ts";
 import type { EventConsumer, EventConsumerGroup } from "../events/consumer.ts";
-import type { RepairSource } from "../features/storage/repair-source.ts";
 import type { JobKind } from "../jobs/job-kind.ts";
 import type { Loop } from "../meta/loop.ts";
 import type { Route } from "./route.ts";
 
 export interface Feature {
   readonly routes: readonly Route[];
-  /** Checks before a manifest is served. They run in the order of the features. */
-  readonly pullChecks?: readonly PullCheck[];
   /** An outside provider of logins, which `auth_mode` can select. */
   readonly loginProvider?: LoginProvider;
   /** Kinds of job that the shared queue runs. */
@@ -21,8 +17,6 @@ export interface Feature {
   readonly consumers?: readonly (EventConsumer | EventConsumerGroup)[];
   /** Checks of what the feature should have achieved, for `sampan doctor`. */
   readonly healthChecks?: readonly HealthCheck[];
-  /** Places that may have another copy of damaged content. */
-  readonly repairSources?: readonly RepairSource[];
   /** Background loops. Every registry process runs each of them. */
   readonly loops?: readonly Loop[];
   /** Ends the responses that never finish by themselves, so that a shutdown need not wait for them. */

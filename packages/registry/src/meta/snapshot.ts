@@ -43,3 +43,8 @@ export function snapshotPerRead(store: Store): Read {
 export function oneSnapshot(reader: Reader): Read {
   return (body) => body(reader);
 }
+
+/** Returns the physical part of a timestamp, in milliseconds since the epoch. */
+export function millisecondsOf(timestamp: Timestamp): number {
+  return Number(timestamp >> 18n);
+}

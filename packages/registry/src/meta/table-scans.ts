@@ -1,7 +1,7 @@
 // Reads and deletes the records in a range of any length.
 
 import { errorCode } from "@sampan/env";
-import type { Range, Reader, Transaction } from "@sampan/kv/txn";
+import type { Entry, Range, Reader, Transaction } from "@sampan/kv/txn";
 import { scanPages } from "./scan-pages.ts";
 import { oneSnapshot } from "./snapshot.ts";
 import type { Row, Table, TableReads } from "./table.ts";
@@ -84,4 +84,12 @@ export async function deletePage(transaction: Transaction, range: Range): Promis
   const entries = await transaction.scan(range, { limit, keysOnly: true });
   for (const { key } of entries) transaction.delete(key);
   return entries.length === limit;
+}
+
+const rowsPage = 64;
+
+export async function* rowsIn(reader: Reader, all: Range, reverse = false): AsyncGenerator<Entry> {
+  for await (const page of scanPages(oneSnapshot(reader), all, { limit: rowsPage, reverse })) {
+    yield* page;
+  }
 }

@@ -1,5 +1,5 @@
 // A table declares one kind of record: its keys, its encoding, what it is deleted with and how a
-// damaged one is repaired. content/table-files.ts lists the files that declare tables. Cleanup,
+// damaged one is repaired. Each area's table-files.ts lists the files that declare tables. Cleanup,
 // `sampan store check` and `sampan store repair-record` are derived from the tables.
 
 import type { Key, Range, Reader, ScanOptions, Transaction } from "@sampan/kv/txn";
@@ -76,7 +76,10 @@ export interface TableSpec<Id, Value> {
     | "custom"
     | ((repair: Repair, id: Id) => Promise<NoInfer<Value> | null> | NoInfer<Value> | null)
     | { readonly advice: string };
-  /** Deletes the records of an owner. "manifest" deletes the one whose ID is the manifest. */
+  /**
+   * Deletes the records of an owner. "manifest" deletes the one whose ID is the manifest. The area that
+   * deletes the owner must see the table: content for a manifest, and projects for a project.
+   */
   readonly deletedWith?: "manifest" | { readonly [Name in keyof Owners]?: Cleanup<Owners[Name]> };
 }
 

@@ -1,8 +1,8 @@
 // Gives an upgraded installation the defaults of a new one.
 
+import { keptProjects } from "../features/projects/deleted-projects.store.ts";
 import { type Project, projectRecords } from "../features/projects/tables.store.ts";
 import { signerLists } from "../features/signing/signers.store.ts";
-import { keptProjects } from "../features/trash/projects/tables.store.ts";
 import { defaultStarts } from "../meta/default-starts.ts";
 import { withLenientSettings } from "../schema/project-settings.ts";
 import type { Migration } from "./migration.store.ts";

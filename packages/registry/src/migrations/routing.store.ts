@@ -7,6 +7,7 @@ import {
   changeConfiguration,
   readConfiguration,
 } from "../features/configuration/configuration.store.ts";
+import { allProjects } from "../features/projects/projects.store.ts";
 import { addressOf } from "../features/registries/registry-type.core.ts";
 import { findRemoteRegistry } from "../features/registries/remote-registries.store.ts";
 import { listPolicies } from "../features/replication/policies/policies.store.ts";
@@ -24,7 +25,6 @@ import {
 } from "../features/routing/names.store.ts";
 import { isOverridden, overrides } from "../features/routing/overrides.store.ts";
 import {
-  allProjects,
   hasSharedName,
   isDecidedLocal,
   isLocalNamespace,

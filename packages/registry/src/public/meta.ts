@@ -15,7 +15,7 @@ export { readConfiguration } from "../features/configuration/configuration.store
 export { connect, dismissMove, judgeStore } from "../features/copies/copies.store.ts";
 export type { StoreLocation } from "../features/copies/location.core.ts";
 export type { Project } from "../features/projects/projects.store.ts";
-export { createProject, findProject } from "../features/projects/projects.store.ts";
+export { findProject } from "../features/projects/projects.store.ts";
 export { readQuotas, setQuota } from "../features/quotas/quotas.store.ts";
 export {
   changeBlobOwnership,
@@ -23,10 +23,11 @@ export {
   sampleLocations,
 } from "../features/storage/blob-ownership.store.ts";
 export { listStored } from "../features/storage/stored.store.ts";
-export { install, isInstalled } from "../features/system/installation.store.ts";
+export { install } from "../features/system/installation.store.ts";
 export { createUser } from "../features/users/users.store.ts";
 export type { BlobOwnership, CurrentClaim, LeftClaims } from "../meta/blob-ownership.ts";
 export { copyRecord } from "../meta/copy.ts";
-export { formatVersion, newestFormat } from "../meta/format.ts";
+export { formatVersion, isInstalled, newestFormat } from "../meta/format.ts";
 export { probeWrite } from "../meta/write-probe.ts";
 export { upgrade } from "../migrations/format/upgrade.store.ts";
+export { createProject } from "../features/projects/project-creation.store.ts";

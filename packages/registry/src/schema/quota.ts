@@ -38,3 +38,6 @@ export const quotaUpdateSchema = {
     hard: { type: ["object", "null"], additionalProperties: { type: "integer" } },
   },
 } as const;
+
+/** Harbor's maximum: 1,024 TiB. */
+export const storageLimitBytesMax = 2 ** 50;

@@ -92,3 +92,18 @@ async function ownProjects(
     }
   }
 }
+
+/**
+ * Returns the projects visible to the caller, by name. A pull-only robot sees those it can pull.
+ */
+export async function seenProjects(
+  reader: Reader,
+  identity: Identity,
+): Promise<ReachableProject[]> {
+  const subjectOf = await subjectsIn(reader, identity);
+  const seen = await reachableProjects(reader, identity, ["project:read", "repository:pull"]);
+  return seen.map((each) => ({
+    ...each,
+    repositories: seenRepositories(subjectOf(each.name), each),
+  }));
+}

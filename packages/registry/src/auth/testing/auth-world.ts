@@ -9,7 +9,7 @@ import type { Store } from "@sampan/kv/txn";
 import type { ProjectName } from "../../core/project-name.ts";
 import type { Role } from "../../core/rbac.ts";
 import { addMember } from "../../features/members/members.store.ts";
-import { createProject } from "../../features/projects/projects.store.ts";
+import { createProject } from "../../features/projects/project-creation.store.ts";
 import { install } from "../../features/system/installation.store.ts";
 import { createUser } from "../../features/users/users.store.ts";
 import { createLazyRuleMatcher } from "../../features/workload-identity/index.ts";

@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import type { ProjectName } from "../../core/project-name.ts";
+import { createProject } from "../../features/projects/project-creation.store.ts";
 import { deleteProject } from "../../features/projects/project-removal.store.ts";
-import { createProject } from "../../features/projects/projects.store.ts";
 import { brokenInvariants } from "../../meta/testing/invariants.ts";
 import type { MetaWorld } from "../../meta/testing/meta-world.ts";
 import {

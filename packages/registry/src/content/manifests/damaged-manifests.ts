@@ -14,8 +14,8 @@ import { keyAfter } from "../../meta/keys.ts";
 import { readable, unlessUnreadable } from "../../meta/record-bytes.ts";
 import { type LeftoversPosition, repushes } from "../gc/tables.ts";
 import { addWork, type WorkItem } from "../gc/work-queue.ts";
+import { deleteManifestRecords } from "../manifest-tables.ts";
 import { blobLinks, listReferring, referenceRows } from "../references.ts";
-import { deleteRecordsOf } from "../tables.ts";
 import { deleteTagRow } from "../tags/tag-rows.ts";
 import { manifestTags } from "../tags/tag-times.ts";
 import { deletionVersion, putTombstones, seenByUser, tagStateOf } from "../tags/tag-versions.ts";
@@ -65,7 +65,7 @@ export async function dropManifest(
   for (const manifest of await listParents(transaction, what, referencesMax)) {
     referenceRows.delete(transaction, { digest, kind: "child", repository, manifest });
   }
-  await deleteRecordsOf(transaction, "manifest", what);
+  await deleteManifestRecords(transaction, what);
   addWork(transaction, "freed", {
     atMs: nowMs,
     items: [{ kind: "content", digest }],

@@ -5,7 +5,6 @@
 // row that a pull would move. Both therefore conflict with the recording of a pull.
 
 import type { Transaction } from "@sampan/kv/txn";
-import { helmTypePrefix } from "../../features/charts/chart.core.ts";
 import {
   byManifest,
   digest,
@@ -120,3 +119,5 @@ export async function movePullRows(
     pullTimeRows.put(transaction, { ...pushTimeOf(each), value: each.pulledMs }, true);
   }
 }
+
+export const helmTypePrefix = "application/vnd.cncf.helm.";

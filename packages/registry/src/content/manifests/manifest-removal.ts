@@ -9,6 +9,7 @@ import type { Digest, RepositoryName, SeenPushes, Tag } from "@sampan/oci/model"
 import { isNewerTagState } from "@sampan/oci/model";
 import { byUser } from "../../core/cause.ts";
 import { projectOf } from "../../core/project-name.ts";
+import { proxyCacheActor } from "../../events/actor.ts";
 import { createOutbox } from "../../events/outbox.ts";
 import { markHeldLinks } from "../../features/gc/mark-phase.store.ts";
 import {
@@ -18,7 +19,6 @@ import {
   type TagImmutable,
 } from "../../features/immutability/immutable-tags.store.ts";
 import { projectRecords } from "../../features/projects/tables.store.ts";
-import { proxyCacheActor } from "../../features/proxy-cache/names.core.ts";
 import { pullTimes } from "../../features/pulls/tables.store.ts";
 import { type Named, refundQuota, sizedBlobs } from "../../features/quotas/quota-charge.store.ts";
 import { noteCount, quotaRecords } from "../../features/quotas/tables.store.ts";
@@ -39,8 +39,8 @@ import { heldBlobs } from "../blobs/manifest-blobs.ts";
 import { adoptBlobs } from "../blobs/optional-blobs.ts";
 import { awaitedBlobs, childBucketKey, type DeletionOrigin, repushes } from "../gc/tables.ts";
 import { addWork, type LinkItem, type WorkItem } from "../gc/work-queue.ts";
+import { deleteManifestRecords } from "../manifest-tables.ts";
 import { referenceRows } from "../references.ts";
-import { deleteRecordsOf } from "../tables.ts";
 import { forgetFormerSubjects, recordTagLoss } from "../tags/accessory-tags.ts";
 import { isOwnWrite } from "../tags/tag-ages.core.ts";
 import { deleteTagRow } from "../tags/tag-rows.ts";
@@ -246,7 +246,7 @@ export async function deleteManifestIn(
   else released.freed.push({ kind: "content", digest }, ...links);
   await relistChildren(transaction, repository, references.children);
   await forgetFormerSubjects(transaction, what);
-  await deleteRecordsOf(transaction, "manifest", what);
+  await deleteManifestRecords(transaction, what);
   if (quota !== null) {
     const { bytes } = describeManifest(link);
     const sized = await sizedBlobs(transaction, held).catch(ignoreUnreadable);

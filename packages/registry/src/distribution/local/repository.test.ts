@@ -33,7 +33,7 @@ import type { ProjectName } from "../../core/project-name.ts";
 import { outboxRows } from "../../events/tables.ts";
 import { changeConfiguration } from "../../features/configuration/configuration.store.ts";
 import { createImmutableRule } from "../../features/immutability/immutable-tags.store.ts";
-import { createProject } from "../../features/projects/projects.store.ts";
+import { createProject } from "../../features/projects/project-creation.store.ts";
 import { install } from "../../features/system/installation.store.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { createDistributionServices } from "../create.ts";

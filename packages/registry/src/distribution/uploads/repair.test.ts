@@ -10,7 +10,7 @@ import { findLocations } from "../../content/blobs/locations.ts";
 import { manifestContents } from "../../content/manifests/content-records.ts";
 import { manifestInlineBytesMax } from "../../content/manifests/manifests.ts";
 import type { ProjectName } from "../../core/project-name.ts";
-import { createProject } from "../../features/projects/projects.store.ts";
+import { createProject } from "../../features/projects/project-creation.store.ts";
 import { createStoreCheck } from "../../features/storage/check.ts";
 import { readBlobRecord, readStoredManifest } from "../../features/storage/damage.store.ts";
 import { live } from "../../meta/record-state.ts";

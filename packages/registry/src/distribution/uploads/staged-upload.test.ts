@@ -15,7 +15,7 @@ import type { S3Fault, S3Operation } from "../../blobs/testing/s3-server.ts";
 import { type S3World, startS3World } from "../../blobs/testing/s3-world.ts";
 import { listUploadsOlder, type Upload } from "../../content/uploads/uploads.ts";
 import type { ProjectName } from "../../core/project-name.ts";
-import { createProject } from "../../features/projects/projects.store.ts";
+import { createProject } from "../../features/projects/project-creation.store.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { Answer } from "../testing/http-client.ts";
 import { manifestOf, ociManifest, RegistryWorld } from "../testing/registry-world.ts";

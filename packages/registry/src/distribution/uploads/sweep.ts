@@ -8,11 +8,11 @@ import type { BlobLocation, BlobStore } from "../../blobs/blobs.ts";
 import { findLocations } from "../../content/blobs/locations.ts";
 import { listUploadsOlder, type Upload, type UploadPage } from "../../content/uploads/uploads.ts";
 import { isReadOnly } from "../../features/configuration/configuration.store.ts";
-import { mayBeUnwitnessed, predatesLoss } from "../../features/lost-commits/kept-blobs.ts";
 import type { Reclaimable } from "../../features/storage/reclaimable.ts";
 import { readAge } from "../../meta/ages/ages.ts";
 import { type Loop, loop } from "../../meta/loop.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import { mayBeUnwitnessed, predatesLoss } from "./lost-records.ts";
 import type { UploadSessions } from "./sessions.ts";
 import { discardIdle, keepsBytes, statUpload } from "./upload-files.ts";
 

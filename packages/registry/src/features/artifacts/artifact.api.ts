@@ -1,8 +1,10 @@
 // Renders artifacts in Harbor's form. Each kind of record is read for a whole batch at once.
 
+import type { IncomingHttpHeaders } from "node:http";
 import type { Snapshot } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import { mediaTypes } from "@sampan/oci/model";
+import { sbomTypes } from "../../content/assessments/sbom-types.core.ts";
 import type { ListedManifest } from "../../content/manifests/manifests.ts";
 import { readModelFormats } from "../../content/manifests/model-formats.ts";
 import { listTimedTags, type TimedTag } from "../../content/tags/tags.ts";
@@ -10,18 +12,18 @@ import type { ModelFormat } from "../../core/model-format.ts";
 import { numberOf } from "../../management/number.ts";
 import type { Encoded } from "../../management/route.ts";
 import { isoTime, timeOrZero } from "../../management/time.ts";
-import { type ApiArtifact, type ApiTag, apiBase, modelType } from "../../schema/index.ts";
+import {
+  type ApiArtifact,
+  type ApiTag,
+  apiBase,
+  modelType,
+  reportMediaTypes,
+} from "../../schema/index.ts";
 import { readImmutableTags } from "../immutability/immutable-tags.store.ts";
 import { labelsOfArtifacts } from "../labels/artifact-labels.store.ts";
 import { apiLabel } from "../labels/labels.api.ts";
 import { lazyPullStates } from "../lazy-pull/status.ts";
 import { readPullTimes } from "../pulls/pulls.store.ts";
-import { sbomTypes } from "../sbom/sbom.core.ts";
-import { sbomOverviews } from "../sbom/sbom-overview.api.ts";
-import { apiScanSummary } from "../scanning/reports/scan-overview.api.ts";
-import { readScans } from "../scanning/scans/scan-status.ts";
-import { apiSignatures } from "../signing/artifact-signatures.api.ts";
-import type { Verdicts } from "../signing/verdicts.ts";
 import { accessoriesOf } from "./accessories/accessories.store.ts";
 import { apiAccessory } from "./accessories/accessory.api.ts";
 import { inheritedAccessories } from "./accessories/inherited.api.ts";
@@ -62,10 +64,23 @@ export interface ArtifactOptions {
   readonly with_lazy_pull?: boolean;
 }
 
+/** What scans, SBOMs and signatures say about an artifact. */
+export interface Assessment {
+  readonly isScanned: boolean;
+  readonly fields: Pick<ApiArtifact, "scan_overview" | "signatures" | "sbom_overview">;
+}
+
+/** The security area implements it. It reads only what `options` ask for, in the order of `sources`. */
+export type ReadAssessments = (
+  context: Pick<ArtifactReadContext, "reader" | "reportType" | "nowMs">,
+  sources: readonly ApiArtifactSource[],
+  options: ArtifactOptions,
+) => Promise<readonly Assessment[]>;
+
 export interface ArtifactReadContext {
   readonly reader: Snapshot;
   readonly details: ArtifactDetailsReader;
-  readonly verdicts: Verdicts;
+  readonly readAssessments: ReadAssessments;
   readonly view: "list" | "single";
   /** The key of `scan_overview`, or null if the client accepts no supported report type. */
   readonly reportType: string | null;
@@ -74,45 +89,39 @@ export interface ArtifactReadContext {
 
 /** Returns the JSON text of each artifact. All must belong to one repository. */
 export async function artifactsJson(
-  { reader, details: detailsReader, verdicts, view, reportType, nowMs }: ArtifactReadContext,
+  context: ArtifactReadContext,
   sources: readonly ApiArtifactSource[],
   options: ArtifactOptions,
 ): Promise<Encoded<ApiArtifact, string>[]> {
+  const { reader, details: detailsReader, view } = context;
   const [first] = sources;
   if (first === undefined) return [];
   const { repository } = first;
   const withImmutable = options.with_immutable_status ?? false;
   const digests = sources.map(({ digest }) => digest);
-  const [formats, details, pulls, tags, labels, accessories, scans, sboms, signed, lazy] =
-    await Promise.all([
+  const [formats, details, pulls, tags, labels, accessories, assessments, lazy] = await Promise.all(
+    [
       readModelFormats(reader, sources),
       Promise.all(sources.map((source) => detailsReader.read(reader, source, view))),
       readPullTimes(reader, repository, digests),
       options.with_tag === false ? [] : apiTags(reader, sources, { withImmutable }),
       options.with_label === true ? labelsOfArtifacts(reader, repository, digests) : [],
       options.with_accessory === false ? [] : accessoriesOf(reader, repository, digests),
-      options.with_scan_overview === true ? readScans(reader, repository, digests) : [],
-      options.with_sbom_overview === true ? sbomOverviews(reader, repository, digests) : [],
-      options.with_signature === true
-        ? apiSignatures({ reader, verdicts }, first.projectId, sources, {
-            withIndexes: options.with_index_signature ?? false,
-          })
-        : [],
+      context.readAssessments(context, sources, options),
       options.with_lazy_pull === true ? lazyPullStates(reader, repository, digests) : [],
-    ]);
+    ],
+  );
   const inherited = options.with_inherited_accessory
     ? await inheritedAccessories(reader, repository, digests)
     : [];
   return sources.map((source, index) => {
     const own = labels[index] ?? [];
     const about = accessories[index] ?? [];
-    const scan = scans[index] ?? null;
-    const sbom = sboms[index] ?? null;
-    const signatures = signed[index] ?? null;
+    const assessment = assessments[index];
     const lazyPull = lazy[index];
     const pulledMs = pulls[index] ?? null;
     const artifact: ApiArtifact = {
-      ...apiArtifact(source, formats[index] ?? null, scan !== null),
+      ...apiArtifact(source, formats[index] ?? null, assessment?.isScanned ?? false),
       pull_time: timeOrZero(pulledMs),
       // Harbor returns null for an artifact without tags.
       tags: tags[index]?.length ? tags[index] : null,
@@ -121,11 +130,7 @@ export async function artifactsJson(
         ? {}
         : { accessories: about.map((each) => apiAccessory(repository, each)) }),
       ...(inherited[index]?.length ? { inherited_accessories: inherited[index] } : {}),
-      ...(scan === null || reportType === null
-        ? {}
-        : { scan_overview: { [reportType]: apiScanSummary(scan, nowMs) } }),
-      ...(signatures === null ? {} : { signatures }),
-      ...(sbom === null ? {} : { sbom_overview: sbom }),
+      ...assessment?.fields,
       ...(lazyPull === undefined || lazyPull.status === "None" ? {} : { lazy_pull: lazyPull }),
     };
     const text = `${JSON.stringify(artifact).slice(0, -1)}${details[index] ?? ""}}`;
@@ -255,4 +260,15 @@ export function additionsOf(
 ): readonly string[] {
   if (format !== null) return mediaType === mediaTypes.ociIndex ? [] : modelAdditions;
   return artifactType === null ? [] : (additions[typeOf(artifactType, null)] ?? []);
+}
+
+/**
+ * Returns the first supported type in Harbor's `X-Accept-Vulnerabilities` header, or null if there
+ * is none. Both types have the same content here.
+ */
+export function reportTypeOf(headers: IncomingHttpHeaders): string | null {
+  const accepted = String(headers["x-accept-vulnerabilities"] ?? "").trim();
+  if (accepted === "") return reportMediaTypes[0];
+  const types = accepted.split(",").map((type) => type.trim());
+  return types.find((type) => reportMediaTypes.some((known) => known === type)) ?? null;
 }

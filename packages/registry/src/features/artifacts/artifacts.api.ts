@@ -23,8 +23,6 @@ import { type ApiArtifact, type ApiPurged, arrayOf, artifactSchema } from "../..
 import { purgedSchema } from "../../schema/trash.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
 import { storesNothing } from "../routing/virtual.core.ts";
-import { reportTypeOf } from "../scanning/reports/scan-overview.api.ts";
-import type { Verdicts } from "../signing/verdicts.ts";
 import { pathOf } from "../trash/entries/keys.store.ts";
 import {
   denyPermanent,
@@ -33,8 +31,14 @@ import {
   purgeReply,
 } from "../trash/entries/permanent.api.ts";
 import { checkedBlobsMax } from "../trash/entries/purge.store.ts";
-import type { ArtifactOptions, ArtifactReadContext } from "./artifact.api.ts";
-import { artifactOptions, artifactsJson } from "./artifact.api.ts";
+import {
+  type ArtifactOptions,
+  type ArtifactReadContext,
+  artifactOptions,
+  artifactsJson,
+  type ReadAssessments,
+  reportTypeOf,
+} from "./artifact.api.ts";
 import type { ArtifactDetailsReader } from "./artifact-details.api.ts";
 import { artifactsOf, withinRepositories } from "./artifact-listing.api.ts";
 import { deleteArtifact, manifestInUseMessage } from "./deletion/artifact-removal.store.ts";
@@ -63,7 +67,7 @@ const projectQuery = {
 
 export interface ArtifactDeps {
   readonly details: ArtifactDetailsReader;
-  readonly verdicts: Verdicts;
+  readonly readAssessments: ReadAssessments;
   readonly listIndex: ListIndex;
   readonly formats: FormatCache;
 }

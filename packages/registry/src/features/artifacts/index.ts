@@ -1,18 +1,20 @@
 // Repositories, artifacts, tags and accessories in the management API.
 
 import type { Env } from "@sampan/env";
+import type { PullCheck } from "../../auth/permissions/pull-check.ts";
 import type { BlobStore } from "../../blobs/blobs.ts";
+import { createManifestKinds } from "../../content/manifests/manifest-kinds.ts";
 import { createFormatCache } from "../../content/manifests/model-formats.ts";
 import type { Feature } from "../../management/feature.ts";
 import { withDeps } from "../../management/route.ts";
 import { createDeletionLoop } from "../projects/repository-deletions.job.ts";
-import type { Verdicts } from "../signing/verdicts.ts";
 import { additionRoutes } from "./additions/additions.api.ts";
 import { createChartReader } from "./additions/chart.api.ts";
+import type { ReadAssessments } from "./artifact.api.ts";
 import { createArtifactContent } from "./artifact-content.ts";
 import { createArtifactDetails } from "./artifact-details.api.ts";
 import { artifactRoutes } from "./artifacts.api.ts";
-import { copyRoutes } from "./copy/copy.api.ts";
+import { copyRoutes, type DenyRepositoryName } from "./copy/copy.api.ts";
 import { iconRoutes } from "./icons/icons.api.ts";
 import {
   createListIndex,
@@ -20,6 +22,7 @@ import {
   type ListIndexDeps,
 } from "./list-index/list-index.job.ts";
 import { createModelReader } from "./models/model-additions.api.ts";
+import { violationsRoute } from "./policy-violations.api.ts";
 import { createSizeMeasurer } from "./repositories/measured-sizes.job.ts";
 import { repositoryRoutes } from "./repositories/repositories.api.ts";
 import { sizeRoute } from "./repositories/size.api.ts";
@@ -29,11 +32,16 @@ import { repositoryTagRoutes } from "./tags/repository-tags.api.ts";
 import { ruleMatchesRoutes } from "./tags/rule-matches.api.ts";
 import { tagRoutes } from "./tags/tags.api.ts";
 
-export { createPolicyViolationsFeature } from "./policy-violations.api.ts";
+export interface ArtifactsDeps extends ListIndexDeps {
+  readonly blobs: BlobStore;
+  readonly checks: readonly PullCheck[];
+  readonly readAssessments: ReadAssessments;
+  readonly denyRepositoryName: DenyRepositoryName;
+}
 
 export function createArtifactsFeature(
   env: Env,
-  deps: ListIndexDeps & { readonly blobs: BlobStore; readonly verdicts: Verdicts },
+  deps: ArtifactsDeps,
 ): Feature & { readonly listIndex: ListIndex } {
   const listIndex = createListIndex(env, deps);
   const sizeMeasurer = createSizeMeasurer(env, deps.store);
@@ -46,14 +54,15 @@ export function createArtifactsFeature(
       ...withDeps(
         {
           details: createArtifactDetails(artifactContent),
-          verdicts: deps.verdicts,
+          readAssessments: deps.readAssessments,
           listIndex,
           formats: createFormatCache(),
         },
         [...artifactRoutes, ...repositoryTagRoutes],
       ),
-      ...withDeps({ store: deps.store, artifactContent }, copyRoutes),
+      ...withDeps({ ...deps, artifactContent }, copyRoutes),
       ...tagRoutes,
+      ...withDeps({ checks: deps.checks, kinds: createManifestKinds(deps) }, [violationsRoute]),
       ...ruleMatchesRoutes,
       ...iconRoutes,
       ...withDeps(

@@ -2,13 +2,11 @@
 // pull and logs no violation.
 
 import type { PullCheck } from "../../auth/permissions/pull-check.ts";
-import type { BlobStore } from "../../blobs/blobs.ts";
-import { createManifestKinds, type ManifestKinds } from "../../content/manifests/manifest-kinds.ts";
+import type { ManifestKinds } from "../../content/manifests/manifest-kinds.ts";
 import { statManifest } from "../../content/manifests/manifests.ts";
 import { type Violation, violationsOf } from "../../distribution/pull-policy.ts";
-import type { Feature } from "../../management/feature.ts";
 import type { ApiRequest, Context, ListReply } from "../../management/route.ts";
-import { projectIn, read, reply, route, withDeps } from "../../management/route.ts";
+import { projectIn, read, reply, route } from "../../management/route.ts";
 import { type ApiPolicyViolation, arrayOf, policyViolationSchema } from "../../schema/index.ts";
 import { effectiveProject } from "../system-policy/policy.store.ts";
 import type { ArtifactParams } from "./path-params.api.ts";
@@ -27,15 +25,6 @@ export const violationsRoute = route({
   schema: { params: artifactParams, reply: arrayOf(policyViolationSchema) },
   handle: list,
 });
-
-/** `features` supply the pull checks. */
-export function createPolicyViolationsFeature(
-  deps: { readonly blobs: BlobStore },
-  features: readonly Feature[],
-): Feature {
-  const checks = features.flatMap((feature) => feature.pullChecks ?? []);
-  return { routes: withDeps({ checks, kinds: createManifestKinds(deps) }, [violationsRoute]) };
-}
 
 async function list(
   context: Context,

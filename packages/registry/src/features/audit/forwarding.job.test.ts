@@ -2,6 +2,7 @@ import { deepEqual, equal, match, rejects } from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import test from "node:test";
+import { findForwarded } from "../../events/forwarding.ts";
 import { addEvents } from "../../events/outbox.ts";
 import { createSequencer } from "../../events/sequencer.ts";
 import { type Api, check } from "../../management/testing/api-world.ts";
@@ -10,7 +11,7 @@ import { runLoops, runRound } from "../../meta/loop-runner.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { apiEvent } from "./event.api.ts";
 import { createAuditForwarder } from "./forwarding.job.ts";
-import { findForwarded, forwardingLease, takeLease } from "./forwarding.store.ts";
+import { forwardingLease, takeLease } from "./forwarding.store.ts";
 import { parseSyslogEndpoint, syslogLine } from "./syslog.core.ts";
 import { sendMsMax } from "./syslog-client.ts";
 

@@ -1,14 +1,12 @@
-// The position of audit log forwarding in the event log, and the lease that lets one process at a
-// time send, which keeps the entries in order. The cursor exists only while forwarding is on.
+// The lease that lets one process at a time forward the audit log, which keeps the entries in order.
 
 import { ok } from "@sampan/env";
-import type { Reader, Store, Transaction } from "@sampan/kv/txn";
-import { createCursor, cursors, findCursor, putCursor } from "../../events/cursors.ts";
+import type { Store } from "@sampan/kv/txn";
+import { putCursor } from "../../events/cursors.ts";
+import { findForwarded, forwardingCursor } from "../../events/forwarding.ts";
 import { timedLease } from "../../meta/leases.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { setting } from "../../meta/table.ts";
-
-const cursorName = "audit-forwarding";
 
 export const forwardingLeases = setting<{ readonly owner: string; readonly untilMs: number }>(
   "audit-forwarding-lease",
@@ -23,17 +21,6 @@ export const forwardingLease = timedLease({
   recordOf: (owner, untilMs) => ({ owner, untilMs }),
   onRelease: "expire",
 });
-
-/** Call it in the transaction that sets the endpoint. A new endpoint continues at the old cursor. */
-export async function switchForwarding(transaction: Transaction, endpoint: string): Promise<void> {
-  if (endpoint === "") cursors.delete(transaction, cursorName);
-  else await createCursor(transaction, cursorName);
-}
-
-/** Returns the last event that was forwarded, or null if forwarding is off. */
-export function findForwarded(reader: Reader): Promise<number | null> {
-  return findCursor(reader, cursorName);
-}
 
 /** Returns false if another process has the lease, or has moved the cursor from `after`. */
 export async function takeLease(
@@ -55,7 +42,7 @@ export async function takeLease(
 export async function releaseLease(store: Store, owner: string, seq: number): Promise<void> {
   await runTransaction<null, never>(store, async (transaction) => {
     const stored = await findForwarded(transaction);
-    if (stored !== null && stored < seq) putCursor(transaction, cursorName, seq);
+    if (stored !== null && stored < seq) putCursor(transaction, forwardingCursor, seq);
     await forwardingLease.release(transaction, owner);
     return ok(null);
   });

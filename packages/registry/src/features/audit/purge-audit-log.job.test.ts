@@ -9,7 +9,7 @@ import { createSequencer } from "../../events/sequencer.ts";
 import { type JobWorld, withJobs } from "../../jobs/testing/job-world.ts";
 import { runLoops } from "../../meta/loop-runner.ts";
 import { pushImage, repository, testImage, value } from "../../meta/testing/meta-world.ts";
-import { createProject } from "../projects/projects.store.ts";
+import { createProject } from "../projects/project-creation.store.ts";
 import { createPurgeAuditLog } from "./purge-audit-log.job.ts";
 
 const hourS = 3_600;

@@ -4,11 +4,11 @@ import type { Store } from "@sampan/kv/txn";
 import { oldSpans } from "../../events/ages.ts";
 import { eventTypeOf, parseEventTypes } from "../../events/audit-terms.ts";
 import type { LogEvent } from "../../events/event.ts";
+import { findForwarded } from "../../events/forwarding.ts";
 import { purgeEventsBefore } from "../../events/purge.ts";
 import type { JobKind } from "../../jobs/job-kind.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
-import { findForwarded } from "./forwarding.store.ts";
 import { purgeAuditLog } from "./pull-retention.core.ts";
 
 const hourMs = 3_600_000;

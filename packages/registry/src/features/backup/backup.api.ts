@@ -4,6 +4,7 @@ import { Readable } from "node:stream";
 import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
 import { StoreError } from "@sampan/kv/txn";
 import { actorOf } from "../../auth/auth.ts";
+import { holdLifeMs, holdsMax } from "../../content/gc/backup-holds.ts";
 import { denyIfExpiring } from "../../management/delegation.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
@@ -16,9 +17,7 @@ import {
   createHold,
   deleteHold,
   hasHold,
-  holdLifeMs,
   holdRenewMs,
-  holdsMax,
   lapsedMessage,
   renewHold,
   tooManyMessage,

@@ -6,6 +6,7 @@ import { type Env, errorMessage } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import { type BlobLocation, type BlobStore, deletedTogetherMax } from "../../blobs/blobs.ts";
 import { overriding } from "../../blobs/overriding.ts";
+import { listHolds } from "../../content/gc/backup-holds.ts";
 import { type Loop, loop } from "../../meta/loop.ts";
 import { isStoreFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
@@ -16,7 +17,6 @@ import {
   deleteKeys,
   listDueDeletions,
   listExpiredHolds,
-  listHolds,
 } from "./holds.store.ts";
 
 interface DeletionDeps {

@@ -8,38 +8,25 @@
 // conflicts with its renewal, so a successful renewal proves that the hold has never lapsed.
 
 import { type Env, err, ok, type Result } from "@sampan/env";
-import type { Key, Reader, Store, Timestamp, Transaction } from "@sampan/kv/txn";
+import type { Key, Reader, Store, Timestamp } from "@sampan/kv/txn";
 import type { BlobLocation } from "../../blobs/blobs.ts";
 import { checkBlobLocation } from "../../blobs/location.ts";
+import {
+  backupHolds,
+  type Hold,
+  holdFrom,
+  holdLifeMs,
+  holdsMax,
+  listHolds,
+} from "../../content/gc/backup-holds.ts";
 import { createOutbox } from "../../events/outbox.ts";
 import { fields, text, u64 } from "../../meta/key-formats.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { empty, json, table } from "../../meta/table.ts";
-import { incarnationId, millisecondsOf, noteBackup } from "./origin.store.ts";
+import { millisecondsOf } from "../../meta/snapshot.ts";
+import { empty, table } from "../../meta/table.ts";
+import { incarnationId, noteBackup } from "./origin.store.ts";
 
-export const holdsMax = 16;
-export const holdLifeMs = 120_000;
 export const holdRenewMs = 15_000;
-
-interface HoldRecord {
-  /** The start timestamp of the transaction that created it, in decimal. */
-  readonly sinceTs: string;
-  /** By the store's clock, which all registries share. */
-  readonly expiresMs: number;
-}
-
-interface Hold extends HoldRecord {
-  readonly id: string;
-}
-
-export const backupHolds = table({
-  prefix: ["backup", 1],
-  key: text,
-  value: json<HoldRecord>(),
-  name: "the hold of the backup",
-  // It holds back every deletion until its backup ends or it expires.
-  repair: ({ transaction }) => holdFrom(transaction, "0"),
-});
 
 /** The bytes to delete when no older hold remains. */
 export const deferredDeletions = table({
@@ -104,15 +91,6 @@ export function lapsedMessage(id: string): string {
     `backup ${id} is no longer running: it was ended, or its hold was not renewed for ` +
     `${holdLifeMs / 1000} s, so its blobs may have been deleted; run the backup again`
   );
-}
-
-function holdFrom(transaction: Transaction, sinceTs: string): HoldRecord {
-  return { sinceTs, expiresMs: millisecondsOf(transaction.startTs) + holdLifeMs };
-}
-
-export async function listHolds(reader: Reader): Promise<Hold[]> {
-  const rows = await backupHolds.scan(reader, backupHolds.range(), { limit: holdsMax });
-  return rows.map(({ id, value }) => ({ id, ...value }));
 }
 
 export async function listExpiredHolds(reader: Reader): Promise<Hold[]> {

@@ -5,7 +5,7 @@ import type { BackupSource } from "@sampan/backup/source";
 import type { Env } from "@sampan/env";
 import { bindChecks } from "@sampan/env/health";
 import type { BlobStore } from "../../blobs/blobs.ts";
-import type { Feature } from "../../management/feature.ts";
+import type { ContentFeature } from "../../content/feature.ts";
 import { withDeps } from "../../management/route.ts";
 import { backupRoutes } from "./backup.api.ts";
 import { backupChecks } from "./backup.health.ts";
@@ -17,7 +17,7 @@ import { backupStatusRoutes } from "./status.api.ts";
 
 export type { BackupHost } from "./reading.ts";
 
-export interface BackupFeature extends Feature {
+export interface BackupFeature extends ContentFeature {
   readonly source: BackupSource;
   /** The blob store that the rest of the registry must use. */
   readonly blobs: BlobStore;

@@ -1,10 +1,11 @@
 // The two ids that tell a destination whose backups it holds. The first backup creates them.
 
 import { IoError } from "@sampan/env";
-import type { Reader, Timestamp, Transaction } from "@sampan/kv/txn";
+import type { Reader, Transaction } from "@sampan/kv/txn";
 import { computeDigest, digestHex } from "@sampan/oci/model";
 import { findBlobOwnership } from "../../meta/blob-ownership.ts";
 import { single } from "../../meta/key-formats.ts";
+import { millisecondsOf } from "../../meta/snapshot.ts";
 import { json, setting, table } from "../../meta/table.ts";
 import type { ApiBackupOrigin } from "../../schema/index.ts";
 
@@ -83,9 +84,4 @@ export async function readIds(reader: Reader): Promise<Ids & Omit<Incarnation, "
   }
   const { id, ...history } = incarnation;
   return { installation: installation.id, incarnation: id, ...history };
-}
-
-/** Returns the physical part of a timestamp, in milliseconds since the epoch. */
-export function millisecondsOf(timestamp: Timestamp): number {
-  return Number(timestamp >> 18n);
 }

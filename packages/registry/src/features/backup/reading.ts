@@ -19,16 +19,16 @@ import { keyAfter, under } from "../../meta/keys.ts";
 import { masterKeysOf } from "../../meta/master-keys.ts";
 import { isStoreFailure } from "../../meta/outcome.ts";
 import { readable } from "../../meta/record-bytes.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import { millisecondsOf, withSnapshot } from "../../meta/snapshot.ts";
 import { hasRows } from "../../meta/table-scans.ts";
 import type { ApiBackupOrigin, ApiBackupSchedule } from "../../schema/index.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
-import { readMasterId } from "../keys/rotation.ts";
+import { readMasterId } from "../keys/rings.store.ts";
 import { findStored } from "../storage/stored.store.ts";
 import { findDenial, reportSuspect } from "../storage/verification.ts";
 import { hasPrefix, isBackedUp } from "./backed-up.store.ts";
 import { hasHold, holdRenewMs, lapsedMessage } from "./holds.store.ts";
-import { millisecondsOf, readIds } from "./origin.store.ts";
+import { readIds } from "./origin.store.ts";
 
 /** What only the server knows. */
 export interface BackupHost {

@@ -13,12 +13,12 @@ import { createMemoryBlobs } from "../../blobs/memory.ts";
 import { readBlobBody } from "../../blobs/whole-body.ts";
 import { sequencerLease } from "../../events/sequencer-lease.ts";
 import { readEpoch } from "../../meta/epoch.ts";
-import { formatRecord } from "../../meta/format.ts";
+import { formatRecord, isInstalled } from "../../meta/format.ts";
 import { bytes } from "../../meta/keys.ts";
 import { currentTimestamp, withSnapshot } from "../../meta/snapshot.ts";
 import { entriesOf } from "../../meta/testing/invariants.ts";
 import { failure, overlapped, undeterminedOnce, value } from "../../meta/testing/meta-world.ts";
-import { install, isInstalled } from "../system/installation.store.ts";
+import { install } from "../system/installation.store.ts";
 import {
   beginRestore,
   findRestore,

@@ -12,6 +12,7 @@ import { computeDigest, type Digest } from "@sampan/oci/model";
 import { createMemoryBlobs, type MemoryBlobs } from "../../blobs/memory.ts";
 import { blobRecords } from "../../content/blobs/blob-records.ts";
 import { locationOwners } from "../../content/blobs/locations.ts";
+import { backupHolds, holdLifeMs, holdsMax, listHolds } from "../../content/gc/backup-holds.ts";
 import { locateBlobs } from "../../content/manifests/batch-lookups.ts";
 import { manifestContents } from "../../content/manifests/content-records.ts";
 import { tagRecords } from "../../content/manifests/manifest-records.ts";
@@ -35,16 +36,7 @@ import {
 import { createRegistry, type Registry } from "../../registry.ts";
 import { changeConfiguration } from "../configuration/configuration.store.ts";
 import { catchUpEveryMs, deferringBlobs } from "./deferred-deletions.job.ts";
-import {
-  backupHolds,
-  createHold,
-  deleteHold,
-  holdLifeMs,
-  holdRenewMs,
-  holdsMax,
-  listHolds,
-  renewHold,
-} from "./holds.store.ts";
+import { createHold, deleteHold, holdRenewMs, renewHold } from "./holds.store.ts";
 import { openSession } from "./source.ts";
 
 const app = repository("library/app");

@@ -1,16 +1,16 @@
 // The state of backups and the request for a scheduled one now, for the portal and `sampan backup`.
 
+import { listHolds } from "../../content/gc/backup-holds.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
 import { read, reply, route } from "../../management/route.ts";
 import { isoTime } from "../../management/time.ts";
+import { millisecondsOf } from "../../meta/snapshot.ts";
 import {
   backupResultSchema,
   backupRunSchema,
   backupStatusSchema,
   backupsPath,
 } from "../../schema/index.ts";
-import { listHolds } from "./holds.store.ts";
-import { millisecondsOf } from "./origin.store.ts";
 import type { BackupDeps } from "./reading.ts";
 import { requestBackup, whyBackupsWait } from "./schedule.store.ts";
 import { readManualBackups, recordManualBackup } from "./status.store.ts";

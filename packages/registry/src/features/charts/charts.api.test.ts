@@ -5,9 +5,10 @@ import { type TestContext, test } from "node:test";
 import { loadYaml } from "@sampan/env/parse/yaml";
 import { mediaTypes } from "@sampan/oci/model";
 import { type Content, content } from "@sampan/oci/testing";
+import { helmTypePrefix } from "../../content/manifests/list-rows.ts";
 import { drainOutbox } from "../../management/testing/audit-entries.ts";
 import { adminLogin, openProxyWorld } from "../proxy-cache/testing/proxy-world.ts";
-import { helmTypePrefix, parseChartFile, urlOf } from "./chart.core.ts";
+import { parseChartFile, urlOf } from "./chart.core.ts";
 
 /** `team` is a private project. The archive of a chart holds the name of its repository. */
 async function open(context: TestContext) {

@@ -14,7 +14,7 @@ import { readEvents, readHead } from "../../events/log.ts";
 import { single } from "../../meta/key-formats.ts";
 import { ignoreUnreadable } from "../../meta/record-bytes.ts";
 import { json, table } from "../../meta/table.ts";
-import { adminId } from "../system/installation.store.ts";
+import { adminId } from "../users/tables.store.ts";
 import { findUserById } from "../users/users.store.ts";
 
 /** Beyond this, the oldest readings are dropped. */

@@ -2,10 +2,10 @@
 
 import type { HealthCheck } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
+import { comparisons } from "../../content/journal/lost-purges.store.ts";
 import { epochsOf, readEpoch } from "../../meta/epoch.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { awaitsCheck, refusesPulls } from "./progress.store.ts";
-import { comparisons } from "./tables.store.ts";
 
 const remedy =
   "The search takes about a minute for a million images. If the log says that the replay of the " +

@@ -3,6 +3,7 @@
 
 import type { Env } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
+import { comparisons, hasPurgesLeft } from "../../content/journal/lost-purges.store.ts";
 import { readEpoch } from "../../meta/epoch.ts";
 import { type Loop, longRounds, loop, type Next } from "../../meta/loop.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
@@ -10,9 +11,8 @@ import { readConfiguration } from "../configuration/configuration.store.ts";
 import type { OnRepeated } from "./deletions.ts";
 import { endHarmlessLoss } from "./harmless-loss.ts";
 import type { ComparisonDeps } from "./lost-rows.ts";
-import { hasPurgesLeft } from "./progress.store.ts";
 import { replay } from "./replay.ts";
-import { comparisonLease, comparisons } from "./tables.store.ts";
+import { comparisonLease } from "./tables.store.ts";
 
 /** Other registries have this long to add their evidence to a loss. */
 const evidenceWaitMs = 10_000;

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { IoError } from "@sampan/env";
 import { overriding } from "../../blobs/overriding.ts";
+import { comparisons } from "../../content/journal/lost-purges.store.ts";
 import { tieCopy } from "../../content/manifests/lazy-copies.ts";
 import { manifestLinks } from "../../content/manifests/manifest-records.ts";
 import { deleteTag } from "../../content/manifests/manifest-removal.ts";
@@ -26,15 +27,14 @@ import { journalState } from "../journal/tables.store.ts";
 import { addArtifactLabel } from "../labels/artifact-labels.store.ts";
 import { createLabel } from "../labels/labels.store.ts";
 import { settleLoss } from "../lost-commits/decision.ts";
+import { createProject } from "../projects/project-creation.store.ts";
 import { deleteProject } from "../projects/project-removal.store.ts";
-import { createProject } from "../projects/projects.store.ts";
 import { deleteRepository } from "../projects/repository-deletion.store.ts";
 import { rebuild } from "../rebuild/rebuild.ts";
 import { changeBlobOwnership } from "../storage/blob-ownership.store.ts";
 import { purgeEntries } from "../trash/entries/purge.store.ts";
 import { listHolders, purgeAgain } from "./purge.store.ts";
 import { replay } from "./replay.ts";
-import { comparisons } from "./tables.store.ts";
 import { app, by, good, hourMs, leaked, project, type Scene, scenario } from "./testing/scene.ts";
 
 const options = { signal: new AbortController().signal, onProgress: () => undefined };

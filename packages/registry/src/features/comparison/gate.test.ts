@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { IoError } from "@sampan/env";
+import { lostPurges } from "../../content/journal/lost-purges.store.ts";
 import { epochRecord, readEpoch } from "../../meta/epoch.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { repository, testImage } from "../../meta/testing/meta-world.ts";
@@ -10,7 +11,6 @@ import { journalState } from "../journal/tables.store.ts";
 import { settleLoss } from "../lost-commits/decision.ts";
 import { unlistedPurges } from "./comparison.health.ts";
 import { resumePulls } from "./progress.store.ts";
-import { lostPurges } from "./tables.store.ts";
 import { app, good, hourMs, leaked, type Scene, scenario } from "./testing/scene.ts";
 
 const resume = (s: Scene) =>

@@ -9,25 +9,13 @@
 import type { Env } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import type { ManifestStat } from "../../content/manifests/manifests.ts";
+import { comparisons, hasPurgesLeft, lostPurges } from "../../content/journal/lost-purges.store.ts";
+import type { Hidden, PurgeGate, Shown } from "../../distribution/context.ts";
 import { type Epochs, epochsOf, readEpoch } from "../../meta/epoch.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { hasRows } from "../../meta/table-scans.ts";
 import { keyOf } from "../journal/entries.core.ts";
-import { awaitsCheck, hasPurgesLeft, refusesPulls } from "./progress.store.ts";
-import { comparisons, lostPurges } from "./tables.store.ts";
-
-export interface PurgeGate {
-  /** Returns null if no request has to wait. */
-  pass(repository: RepositoryName): null | Promise<void>;
-  /** Returns true if the manifest, or the original of this eStargz copy, is about to be purged again. */
-  hides(reader: Reader, repository: RepositoryName, manifest: Shown): false | Promise<Hidden>;
-}
-
-/** `undecided` asks the client to try again. */
-type Hidden = boolean | "undecided";
-
-type Shown = Pick<ManifestStat, "digest" | "origin" | "pushedMs">;
+import { awaitsCheck, refusesPulls } from "./progress.store.ts";
 
 const pollMs = 250;
 /** It counts from the first request that waits, and is the same for all later ones. */

@@ -1,23 +1,17 @@
 // Ends a loss if the journal covers all lost commits, and the store has everything that it describes.
 
 import type { Env } from "@sampan/env";
+import type { Comparison, Cut } from "../../content/journal/lost-purges.store.ts";
+import type { Subject } from "../../content/journal/subjects.core.ts";
 import { projectOf } from "../../core/project-name.ts";
 import type { Epoch } from "../../meta/epoch.ts";
 import { type Read, snapshotPerRead } from "../../meta/snapshot.ts";
-import {
-  nameOf,
-  objectOf,
-  type Row,
-  type StoredEntry,
-  type Subject,
-  subjectOf,
-} from "../journal/entries.core.ts";
+import { nameOf, objectOf, type Row, type StoredEntry, subjectOf } from "../journal/entries.core.ts";
 import { readEntries } from "../journal/records.store.ts";
 import { dismissLoss } from "../lost-commits/decision.ts";
 import { changedLabels, isKept } from "./difference.core.ts";
 import { type ComparisonDeps, openLostRows } from "./lost-rows.ts";
 import { advance, whileUnchanged } from "./progress.store.ts";
-import type { Comparison, Cut } from "./tables.store.ts";
 
 /**
  * Returns why the loss stays, or null if it has ended. The comparison stops at the first difference, and

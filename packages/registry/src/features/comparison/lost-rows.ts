@@ -2,11 +2,11 @@
 
 import type { Store } from "@sampan/kv/txn";
 import type { BlobStore } from "../../blobs/blobs.ts";
+import type { Cut } from "../../content/journal/lost-purges.store.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { keyOf } from "../journal/entries.core.ts";
 import { type Journal, type ObjectRows, openJournal } from "../journal/reader.ts";
 import { findState } from "../journal/state.store.ts";
-import type { Cut } from "./tables.store.ts";
 
 export interface ComparisonDeps {
   readonly store: Store;

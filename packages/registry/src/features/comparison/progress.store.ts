@@ -2,12 +2,18 @@
 
 import { IoError } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
+import {
+  type Comparison,
+  type Cut,
+  comparisons,
+  hasPurgesLeft,
+} from "../../content/journal/lost-purges.store.ts";
 import { readHead } from "../../events/log.ts";
 import { eventSkips, outboxRows } from "../../events/tables.ts";
 import { type Epoch, epochRecord, readEpoch } from "../../meta/epoch.ts";
 import { journalState } from "../journal/tables.store.ts";
 import { commit } from "../recovery/target.store.ts";
-import { type Comparison, type Cut, comparisonLeases, comparisons } from "./tables.store.ts";
+import { comparisonLeases } from "./tables.store.ts";
 
 /** The push of a further event counts as new, so its image stays. */
 const unsequencedMax = 1_000;
@@ -63,13 +69,6 @@ async function readLogEnd(reader: Reader): Promise<Pick<Cut, "seq" | "unsequence
   const seq = skip?.last === head.seq ? skip.after : head.seq;
   const pushes = rows.filter(({ value }) => value.type === "artifact.pushed");
   return { seq, unsequencedMs: pushes.map(({ value }) => value.occurredMs) };
-}
-
-/** Returns true while the store may have images that lost commits had purged. */
-export function hasPurgesLeft(comparison: Comparison | null): comparison is Comparison & {
-  readonly phase: "finding" | "purging";
-} {
-  return comparison?.phase === "finding" || comparison?.phase === "purging";
 }
 
 const hasLostChanges = ({ followsLoss }: Comparison, { loss, hasAcceptedLoss }: Epoch): boolean =>

@@ -5,6 +5,7 @@ import { IoError, type Result } from "@sampan/env";
 import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { DeletionOrigin } from "../../content/gc/tables.ts";
 import { workQueue } from "../../content/gc/work-queue.ts";
+import { lostPurges } from "../../content/journal/lost-purges.store.ts";
 import { isChild, listParents } from "../../content/manifests/artifact-visibility.ts";
 import { findCopy, findOrigin } from "../../content/manifests/lazy-copies.ts";
 import {
@@ -18,12 +19,11 @@ import { type ProjectIdentity, projectOf } from "../../core/project-name.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { deleteArtifact } from "../artifacts/deletion/artifact-removal.store.ts";
 import { markNow } from "../gc/mark-phase.store.ts";
+import { deletedProjects } from "../projects/deleted-projects.store.ts";
 import { findProject } from "../projects/projects.store.ts";
 import { pathOf } from "../trash/entries/keys.store.ts";
 import { auditPurge, purgeEntries } from "../trash/entries/purge.store.ts";
 import { findNewestEntry } from "../trash/entries/search.store.ts";
-import { deletedProjects } from "../trash/projects/deleted.store.ts";
-import { lostPurges } from "./tables.store.ts";
 
 /** The actor of the deletions that repeat a lost purge. */
 export const lostPurgeActor = "LOST_PURGE";

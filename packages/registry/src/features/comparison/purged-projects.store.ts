@@ -1,10 +1,10 @@
 // Decides in which projects a lost purge is repeated. Several can have had one name, and each keeps its
 // own recycle bin.
 
+import type { Cut, LostPurge } from "../../content/journal/lost-purges.store.ts";
 import { lastArrivalMs, presenceOf } from "../../content/manifests/presence.ts";
 import type { DeletionEntry, StoredEntry } from "../journal/entries.core.ts";
 import type { Holder } from "./purge.store.ts";
-import type { Cut, LostPurge } from "./tables.store.ts";
 
 interface Purge {
   readonly deletedMs: number;

@@ -11,6 +11,13 @@
 import type { Env } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { revalidateMs } from "../../auth/verification/credential-cache.ts";
+import {
+  type Comparison,
+  type Cut,
+  comparisons,
+  hasPurgesLeft,
+  lostPurges,
+} from "../../content/journal/lost-purges.store.ts";
 import type { OutboxEvent } from "../../events/event.ts";
 import { eventsAfter, loggedEvents, outboxRows } from "../../events/tables.ts";
 import { readable } from "../../meta/record-bytes.ts";
@@ -25,11 +32,10 @@ import type { Target } from "../recovery/target.store.ts";
 import { closeAgain } from "./access.store.ts";
 import { type DeletionRequest, LostDeletions, type OnRepeated } from "./deletions.ts";
 import { type ComparisonDeps, openLostRows, readPages } from "./lost-rows.ts";
-import { advance, hasPurgesLeft, whileUnchanged } from "./progress.store.ts";
+import { advance, whileUnchanged } from "./progress.store.ts";
 import { listHolders, purgeAgain } from "./purge.store.ts";
 import { decidePurge } from "./purged-projects.store.ts";
 import { spare } from "./pushes.store.ts";
-import { type Comparison, type Cut, comparisons, lostPurges } from "./tables.store.ts";
 
 const purgesTogether = 32;
 const eventsTogether = 256;

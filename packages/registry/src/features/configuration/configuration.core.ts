@@ -6,9 +6,9 @@ import { normalizeTrashSetting, parseTrashPeriod } from "../../core/trash-period
 import { parsePullRetention } from "../audit/pull-retention.core.ts";
 import { parseSyslogEndpoint } from "../audit/syslog.core.ts";
 import { parseHostAliases } from "../routing/hosts.core.ts";
-import { parseScrubInterval, parseScrubRate } from "../storage/scrub/scrub.core.ts";
 import { atMost, type Item, oneOf, type Value } from "./item.core.ts";
 import { loginItems, type SecretName, secretCharsMax, secretUrlItems } from "./login-items.core.ts";
+import { parseScrubInterval, parseScrubRate } from "./scrub-values.core.ts";
 
 /** Harbor's limit of ten digits. */
 const numberMax = 9_999_999_999;

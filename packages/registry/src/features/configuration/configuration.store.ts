@@ -5,11 +5,11 @@ import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import { parseEventTypes } from "../../events/audit-terms.ts";
 import { auditExclusions, exclusionItems } from "../../events/exclusions.ts";
+import { switchForwarding } from "../../events/forwarding.ts";
 import { createOutbox } from "../../events/outbox.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { ignoreUnreadable } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { switchForwarding } from "../audit/forwarding.store.ts";
 import { claimItems } from "../oidc/claims.core.ts";
 import { type GroupFilter, groupFilterFault, groupFilterOf } from "../oidc/group-filter.core.ts";
 import {

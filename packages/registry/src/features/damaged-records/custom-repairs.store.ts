@@ -1,10 +1,12 @@
 // The repairs that cannot be declared in their table, because they read tables which import that one.
 
-import type { AnyTable } from "../../content/tables.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { nextNumber } from "../../meta/settings.ts";
 import type { Repair } from "../../meta/table.ts";
+import type { AnyTable } from "../../meta/table-list.ts";
 import { findRow } from "../../meta/table-scans.ts";
+import { journalNotes } from "../journal/notes.store.ts";
+import { forgetNote } from "../journal/tables.store.ts";
 import { emptyAllowlist } from "../projects/allowlist.core.ts";
 import { changedMetadata, putIsPublic } from "../projects/projects.store.ts";
 import {
@@ -19,6 +21,7 @@ import { mirrors } from "../routing/names.store.ts";
 
 /** Returns undefined if the table has none. */
 export function customRepairOf(table: AnyTable) {
+  if (table === journalNotes) return forgetNote;
   if (table !== projectRecords) return undefined;
   return (repair: Repair, id: unknown) => closedProject(repair, id as ProjectName);
 }

@@ -2,9 +2,10 @@
 
 import assert from "node:assert/strict";
 import type { Entry, Key } from "@sampan/kv/txn";
-import { type AnyTable, tableOf, tables } from "../../content/tables.ts";
+import { tableOf, tables } from "../../content/tables.ts";
 import { KeyReader } from "../../meta/key-segments.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import type { AnyTable } from "../../meta/table-list.ts";
 import { entriesOf } from "../../meta/testing/invariants.ts";
 import { digestOf, repository } from "../../meta/testing/meta-world.ts";
 import { findUnreadable } from "../storage/unreadable-records.store.ts";

@@ -2,9 +2,10 @@
 
 import { assert, errorCode } from "@sampan/env";
 import { type Key, type Reader, readKeysMax } from "@sampan/kv/txn";
-import { type AnyTable, tableOf } from "../../content/tables.ts";
+import { tableOf } from "../../content/tables.ts";
 import { isUnreadable, versionMax } from "../../meta/record-bytes.ts";
 import type { Repair } from "../../meta/table.ts";
+import type { AnyTable } from "../../meta/table-list.ts";
 import { customRepairOf } from "./custom-repairs.store.ts";
 
 export interface Unreadable {

@@ -2,12 +2,11 @@
 
 import { type HealthCheck, type Problem, roughDuration } from "@sampan/env/health";
 import type { Reader, Store } from "@sampan/kv/txn";
+import { listHolds } from "../../content/gc/backup-holds.ts";
 import { listWork } from "../../content/gc/work-queue.ts";
 import { isPaused } from "../../jobs/queues.ts";
 import { readReasonToWait, readReleasedMs } from "../../meta/hold.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { listHolds } from "../backup/holds.store.ts";
-import { millisecondsOf } from "../backup/origin.store.ts";
+import { millisecondsOf, withSnapshot } from "../../meta/snapshot.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
 import { garbageCollection } from "./collect.job.ts";
 

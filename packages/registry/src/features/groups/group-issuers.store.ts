@@ -11,9 +11,9 @@ import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { Configuration } from "../configuration/configuration.core.ts";
 import { parseServerUrls } from "../ldap/servers.core.ts";
-import { listGroupMemberships } from "../members/members.store.ts";
+import { type GroupMember, listGroupMemberships, type Member } from "../members/members.store.ts";
 import { issuerName } from "../oidc/issuer-url.core.ts";
-import { keptGroupIds } from "../trash/projects/deleted.store.ts";
+import { deletedProjects, keptSettings } from "../projects/deleted-projects.store.ts";
 import { scanExternalUsers } from "../users/external-users.store.ts";
 import {
   type DirectoryIdentity,
@@ -217,4 +217,16 @@ export async function setIssuer(
     if (!saved.ok) return saved;
   }
   return ok(null);
+}
+
+/** Returns the IDs of the groups that would get a role back if a deleted project were restored. */
+async function keptGroupIds(reader: Reader): Promise<Set<number>> {
+  const ids = new Set<number>();
+  for await (const { project } of deletedProjects(reader)) {
+    const of = { projectId: project.id, part: "members", id: 0 };
+    const setting = await keptSettings.readable.get(reader, of);
+    const members = (setting?.value ?? []) as readonly (Member | GroupMember)[];
+    for (const member of members) if ("groupId" in member) ids.add(member.groupId);
+  }
+  return ids;
 }

@@ -12,8 +12,9 @@ import type { Store } from "@sampan/kv/txn";
 import { computeDigest } from "@sampan/oci/model";
 import { createMemoryBlobs } from "../../blobs/memory.ts";
 import { overriding } from "../../blobs/overriding.ts";
+import { createHttpServer, initialise, RequestOutcomes } from "../../index.ts";
 import { withMeta } from "../../meta/testing/meta-world.ts";
-import { createHttpServer, createRegistry, initialise, RequestOutcomes } from "../../registry.ts";
+import { createRegistry } from "../../registry.ts";
 import { findFailingRequests } from "./requests.health.ts";
 import { storeNotReady } from "./store.health.ts";
 

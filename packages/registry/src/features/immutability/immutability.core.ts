@@ -5,21 +5,10 @@
 import type { RepositoryName, Tag } from "@sampan/oci/model";
 import type { Selector } from "../../core/doublestar.ts";
 import { type Matcher, parseSelector } from "../../core/selector.ts";
+import type { ImmutableRule } from "../system-policy/rules.core.ts";
 
 /** Per project, as in Harbor. */
 export const immutableRulesMax = 15;
-
-export interface ImmutableRule {
-  readonly id: number;
-  readonly disabled: boolean;
-  readonly repositories: Selector;
-  readonly tags: Selector;
-}
-
-const all = { pattern: "**", excludes: false };
-
-/** Replaces lost rules, which may have protected any tag. */
-export const allTagsRule = { disabled: false, repositories: all, tags: all };
 
 /** Returns a tag predicate for each enabled rule that applies to the repository. */
 export function rulesFor(

@@ -23,12 +23,8 @@ import { idSequences, takeId } from "../imported-ids/ids.store.ts";
 import { findProject } from "../projects/projects.store.ts";
 import { projectRecords } from "../projects/tables.store.ts";
 import { policyMinimums } from "../system-policy/policy.store.ts";
-import {
-  allTagsRule,
-  type ImmutableRule,
-  immutableRulesMax,
-  rulesFor,
-} from "./immutability.core.ts";
+import { allTagsRule, type ImmutableRule } from "../system-policy/rules.core.ts";
+import { immutableRulesMax, rulesFor } from "./immutability.core.ts";
 
 interface Rules {
   readonly rules: readonly (ImmutableRule & {

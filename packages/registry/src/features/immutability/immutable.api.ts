@@ -15,7 +15,7 @@ import { pathParams } from "../../schema/api.ts";
 import type { ApiImmutableRule, ApiSelector } from "../../schema/index.ts";
 import { arrayOf, immutableRuleSchema } from "../../schema/index.ts";
 import { storesNothing } from "../routing/virtual.core.ts";
-import type { ImmutableRule } from "./immutability.core.ts";
+import type { ImmutableRule } from "../system-policy/rules.core.ts";
 import { immutableRulesMax, selectorsOf } from "./immutability.core.ts";
 import type { ImmutableRuleFailure } from "./immutable-tags.store.ts";
 import {

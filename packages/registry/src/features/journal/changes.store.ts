@@ -2,6 +2,7 @@
 // current records, so handling an event twice or out of order does no harm.
 
 import type { Key, Reader } from "@sampan/kv/txn";
+import type { Subject } from "../../content/journal/subjects.core.ts";
 import { manifestOutlines } from "../../content/manifests/content-records.ts";
 import { referenceRows } from "../../content/references.ts";
 import { projectOf } from "../../core/project-name.ts";
@@ -18,7 +19,6 @@ import {
   keyOf,
   type RuleEntry,
   type StoredEntry,
-  type Subject,
   withEndings,
   withHistory,
 } from "./entries.core.ts";
@@ -31,10 +31,10 @@ import {
   lacksLabelId,
   ruleChangedBy,
 } from "./events.store.ts";
+import { journalNotes, type Note } from "./notes.store.ts";
 import { pageSubjects, readEntries } from "./records.store.ts";
 import type { JournalState } from "./state.core.ts";
 import { journalCursor } from "./state.store.ts";
-import { journalNotes, type Note } from "./tables.store.ts";
 
 /** The limits of one run. The rest follows at once in another. */
 const eventsMax = 5_000;

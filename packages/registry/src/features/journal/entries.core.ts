@@ -1,15 +1,10 @@
 // What the journal records about each object. precedence.core.ts combines two rows of one object.
 
+import { type Ending, type Subject, subjectKey } from "../../content/journal/subjects.core.ts";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import { type ProjectIdentity, type ProjectName, projectOf } from "../../core/project-name.ts";
+import { type ProjectName, projectOf } from "../../core/project-name.ts";
 import type { AuditResourceType } from "../../schema/event.ts";
 import type { Visibility } from "../../schema/project-visibility.ts";
-
-/** The last deletion or purge of a manifest in one project. */
-export interface Ending extends ProjectIdentity {
-  readonly deletedMs: number;
-  readonly isPermanent?: boolean;
-}
 
 /** The most projects of one name whose endings an entry keeps. */
 const endingsMax = 16;
@@ -113,15 +108,6 @@ export interface TagEntry extends Revivable {
   readonly isReplicated?: boolean;
 }
 
-/** Identifies an object. */
-export type Subject =
-  | Pick<ProjectEntry, "type" | "project">
-  | Pick<BlobEntry, "type" | "digest">
-  | Pick<LabelEntry, "type" | "id">
-  | Pick<RepositoryEntry, "type" | "repository">
-  | Pick<ManifestEntry, "type" | "repository" | "digest">
-  | Pick<TagEntry, "type" | "repository" | "tag">;
-
 /** The manifests and tags of a deleted repository or project each have a deletion of their own. */
 export interface DeletionEntry extends History {
   readonly type: "deletion";
@@ -160,29 +146,10 @@ export interface Fill {
   readonly hasLabels?: boolean;
 }
 
-/**
- * Within a type, keys sort like those of the metadata store. Labels and rules have keys among those of
- * blobs, because that is how they are stored (format.ts).
- */
+/** Like labels, rules have keys among those of blobs, because that is how they are stored (format.ts). */
 export function keyOf(entry: Subject | StoredEntry): string {
-  switch (entry.type) {
-    case "project":
-      return `1 ${entry.project}`;
-    case "blob":
-      return `2 ${entry.digest}`;
-    case "label":
-      return `2 ~label ${String(entry.id).padStart(10, "0")}`;
-    case "rule":
-      return `2 ~rule ${entry.rule}`;
-    case "repository":
-      return `3 ${entry.repository}`;
-    case "manifest":
-      return `4 ${entry.repository} ${entry.digest}`;
-    case "tag":
-      return `5 ${entry.repository} ${entry.tag}`;
-    default:
-      return keyOf(entry.of);
-  }
+  if (entry.type === "rule") return `2 ~rule ${entry.rule}`;
+  return "of" in entry ? keyOf(entry.of) : subjectKey(entry);
 }
 
 export function subjectOf(entry: LiveEntry): Subject {

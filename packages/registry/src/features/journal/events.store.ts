@@ -6,11 +6,12 @@ import {
   parseRepositoryName,
   type RepositoryName,
 } from "@sampan/oci/model";
+import type { Subject } from "../../content/journal/subjects.core.ts";
 import { copyChangeIn } from "../../content/manifests/copy-events.ts";
 import type { ProjectIdentity } from "../../core/project-name.ts";
 import type { OutboxEvent } from "../../events/event.ts";
 import type { AuditResourceType } from "../../schema/event.ts";
-import type { DeletionEntry, History, Subject } from "./entries.core.ts";
+import type { DeletionEntry, History } from "./entries.core.ts";
 
 export interface Change {
   readonly subject: Subject;

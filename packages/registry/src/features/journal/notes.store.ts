@@ -1,13 +1,14 @@
 // Tells the journal about a change that causes no event. The writer deletes the notes that it has read.
 
 import type { Transaction } from "@sampan/kv/txn";
+import { type Ending, type Subject, subjectKey } from "../../content/journal/subjects.core.ts";
 import type { ProjectName } from "../../core/project-name.ts";
-import { keyOf } from "./entries.core.ts";
-import { journalNotes, type Note } from "./tables.store.ts";
+import { fields, text, u64 } from "../../meta/key-formats.ts";
+import { json, table } from "../../meta/table.ts";
 
 /** A note about a blob also covers the manifests with its digest, in all repositories. */
 export function noteForJournal(transaction: Transaction, note: Note): void {
-  journalNotes.put(transaction, { startTs: transaction.startTs, key: keyOf(note) }, note);
+  journalNotes.put(transaction, { startTs: transaction.startTs, key: subjectKey(note) }, note);
 }
 
 /** For a label that is deleted or restored with its project. */
@@ -16,6 +17,23 @@ export function noteLabelForJournal(
   project: ProjectName,
   labelId: number,
 ): void {
-  const id = { startTs: transaction.startTs, key: keyOf({ type: "label", id: labelId }) };
+  const id = { startTs: transaction.startTs, key: subjectKey({ type: "label", id: labelId }) };
   journalNotes.put(transaction, id, { type: "project", project, labelId });
 }
+
+/** A note about a project's label names the project, and has the label's ID in `labelId`. */
+export type Note = Exclude<Subject, { readonly type: "label" }> & {
+  readonly labelId?: number;
+  /** An earlier branch has this purge of the manifest. */
+  readonly purgedMs?: number;
+  readonly endings?: readonly Ending[];
+};
+
+/** `key` is the `subjectKey` of the object that changed. */
+export const journalNotes = table({
+  prefix: ["journal", 2],
+  key: fields({ startTs: u64, key: text }),
+  value: json<Note>(),
+  name: "a note for the journal",
+  repair: "custom",
+});

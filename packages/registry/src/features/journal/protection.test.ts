@@ -27,9 +27,10 @@ import { auditPurge } from "../trash/entries/purge.store.ts";
 import { openBranch } from "./branch.ts";
 import { deletionOf } from "./entries.core.ts";
 import { decodeRow, encodeFile, indexName, type Line } from "./format.ts";
+import { journalNotes } from "./notes.store.ts";
 import { openJournal } from "./reader.ts";
 import { findState, journalCursor } from "./state.store.ts";
-import { journalNotes, journalState } from "./tables.store.ts";
+import { journalState } from "./tables.store.ts";
 import {
   app,
   by,

@@ -4,6 +4,7 @@ import type { Key, Reader } from "@sampan/kv/txn";
 import { computeDigest, digestAlgorithm } from "@sampan/oci/model";
 import { blobRecords } from "../../content/blobs/blob-records.ts";
 import { availableBlobs } from "../../content/blobs/optional-blobs.ts";
+import type { Subject } from "../../content/journal/subjects.core.ts";
 import { manifestContents, manifestOutlines } from "../../content/manifests/content-records.ts";
 import { copyOrigins, originIn } from "../../content/manifests/lazy-copies.ts";
 import { manifestLinks, tagRecords } from "../../content/manifests/manifest-records.ts";
@@ -20,7 +21,7 @@ import { labelIdsOfMany, labelRecords } from "../labels/tables.store.ts";
 import { effectiveVisibility } from "../projects/projects.store.ts";
 import { projectRecords } from "../projects/tables.store.ts";
 import { findLocalName } from "../routing/local-names.store.ts";
-import type { ManifestEntry, StoredEntry, Subject } from "./entries.core.ts";
+import type { ManifestEntry, StoredEntry } from "./entries.core.ts";
 
 /** A manifest's record has up to 256 KiB. */
 export const pageSubjects = 128;

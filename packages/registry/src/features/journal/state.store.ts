@@ -5,8 +5,9 @@ import { findCursor } from "../../events/cursors.ts";
 import { readHead } from "../../events/log.ts";
 import { readEpoch } from "../../meta/epoch.ts";
 import { hasRows } from "../../meta/table-scans.ts";
+import { journalNotes } from "./notes.store.ts";
 import { type JournalState, needsFill, runsToMerge, withGap } from "./state.core.ts";
-import { journalNotes, journalState } from "./tables.store.ts";
+import { journalState } from "./tables.store.ts";
 
 export const journalCursor = "journal";
 

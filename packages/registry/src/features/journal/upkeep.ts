@@ -4,12 +4,11 @@ import { isDeepStrictEqual } from "node:util";
 import { IoError, trustedTime } from "@sampan/env";
 import { parseBlobLocation } from "../../blobs/location.ts";
 import { locationOwners } from "../../content/blobs/locations.ts";
+import { comparisons, hasPurgesLeft } from "../../content/journal/lost-purges.store.ts";
 import { cutoffMs } from "../../meta/ages/ages.ts";
 import { readReasonToWait } from "../../meta/hold.ts";
 import { snapshotPerRead, withSnapshot } from "../../meta/snapshot.ts";
 import { hasRows } from "../../meta/table-scans.ts";
-import { hasPurgesLeft } from "../comparison/progress.store.ts";
-import { comparisons } from "../comparison/tables.store.ts";
 import { commit } from "../recovery/target.store.ts";
 import {
   asRows,
@@ -24,12 +23,11 @@ import {
 } from "./branch.ts";
 import { type Fill, hasPurge, type Row } from "./entries.core.ts";
 import { branchOf, indexName, partsIn, partsOf, runOf } from "./format.ts";
-import { noteForJournal } from "./notes.store.ts";
+import { noteForJournal, journalNotes, type Note } from "./notes.store.ts";
 import { afterFill, entryAcrossBranches, newerRow } from "./precedence.core.ts";
 import { type JournalFault, merge, openJournal, readFile, readParts } from "./reader.ts";
 import { scanEntries } from "./records.store.ts";
 import { indexOf, needsFill, runsToMerge, withFillRequest } from "./state.core.ts";
-import { journalNotes, type Note } from "./tables.store.ts";
 
 export type Steps = AsyncGenerator<void, void>;
 

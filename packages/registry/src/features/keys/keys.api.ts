@@ -12,8 +12,8 @@ import { runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { type ApiKey, type KeyKind, keyRotationSchema, keySchema } from "../../schema/keys.ts";
 import { rollCall } from "../pulls/roll-call.ts";
-import { type RingKind, readRing, ringKinds, type StoredKey } from "./rings.store.ts";
-import { auditKey, describeBlockers, lacksKey, readMasterId, rotate } from "./rotation.ts";
+import { type RingKind, readMasterId, readRing, ringKinds, type StoredKey } from "./rings.store.ts";
+import { auditKey, describeBlockers, lacksKey, rotate } from "./rotation.ts";
 import type { SwarmKeys } from "./swarm-keys.ts";
 
 /** The last time that RFC 3339 can express. `token_expiration` has no upper limit. */

@@ -5,8 +5,8 @@ import type { HealthCheck } from "@sampan/env/health";
 import type { Reader, Store } from "@sampan/kv/txn";
 import { masterKeysOf } from "../../meta/master-keys.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { type RingKind, readRing, ringKinds } from "./rings.store.ts";
-import { describeBlockers, readMasterId } from "./rotation.ts";
+import { type RingKind, readMasterId, readRing, ringKinds } from "./rings.store.ts";
+import { describeBlockers } from "./rotation.ts";
 
 interface CheckDeps {
   readonly env: Env;

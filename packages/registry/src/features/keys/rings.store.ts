@@ -4,7 +4,7 @@
 import type { Entry, Reader, Transaction } from "@sampan/kv/txn";
 import { fingerprintOf } from "../../meta/box.ts";
 import { type KeyFormat, text } from "../../meta/key-formats.ts";
-import { readable } from "../../meta/record-bytes.ts";
+import { ignoreUnreadable, readable } from "../../meta/record-bytes.ts";
 import { json, setting, table } from "../../meta/table.ts";
 
 export const ringKinds = ["sealing", "token"] as const;
@@ -110,4 +110,12 @@ export function putRing(transaction: Transaction, kind: RingKind, ring: Ring): v
   keyRings.put(transaction, kind, ring);
   // The replaced key must not stay in its setting.
   originals[kind].put(transaction, null, {});
+}
+
+/** Both rings have the same master key, so one of them may be damaged. */
+export async function readMasterId(reader: Reader): Promise<string | null> {
+  const rings = await Promise.all(
+    ringKinds.map((kind) => readRing(reader, kind).catch(ignoreUnreadable)),
+  );
+  return rings.find((ring) => ring !== null)?.masterId ?? null;
 }

@@ -6,7 +6,6 @@ import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { createOutbox } from "../../events/outbox.ts";
 import type { MasterKey, MasterKeys } from "../../meta/master-keys.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { ignoreUnreadable } from "../../meta/record-bytes.ts";
 import type { KeyKind } from "../../schema/keys.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
 import { listCounters } from "../pulls/counters.store.ts";
@@ -19,7 +18,14 @@ import {
   unwrapRing,
   wrapRing,
 } from "./open-keys.store.ts";
-import { keyRings, putRing, type RingKind, readRing, ringKinds } from "./rings.store.ts";
+import {
+  keyRings,
+  putRing,
+  type RingKind,
+  readMasterId,
+  readRing,
+  ringKinds,
+} from "./rings.store.ts";
 
 export interface KeyDeps {
   readonly store: Store;
@@ -59,14 +65,6 @@ export async function describeBlockers(reader: Reader, master: MasterKey): Promi
   if (blockers.length === 0) return null;
   const names = blockers.map((each) => each.instance).join(", ");
   return `registries to get the master key ${master.id}: ${names}`;
-}
-
-/** Both rings have the same master key, so one of them may be damaged. */
-export async function readMasterId(reader: Reader): Promise<string | null> {
-  const rings = await Promise.all(
-    ringKinds.map((kind) => readRing(reader, kind).catch(ignoreUnreadable)),
-  );
-  return rings.find((ring) => ring !== null)?.masterId ?? null;
 }
 
 export function rotate(

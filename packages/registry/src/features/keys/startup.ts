@@ -4,7 +4,8 @@ import { type Env, err, ok, type Result } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { rollCall } from "../pulls/roll-call.ts";
-import { firstProtection, type KeyDeps, lacksKey, readMasterId, rotate } from "./rotation.ts";
+import { readMasterId } from "./rings.store.ts";
+import { firstProtection, type KeyDeps, lacksKey, rotate } from "./rotation.ts";
 
 /**
  * Fails, and writes nothing, if the store needs a master key that this process lacks. If `lostId` names

@@ -1,9 +1,10 @@
 // Labels, and their assignment to artifacts.
 
 import type { Feature } from "../../management/feature.ts";
+import { withDeps } from "../../management/route.ts";
 import { artifactLabelRoutes } from "./artifact-labels.api.ts";
-import { labelRoutes } from "./labels.api.ts";
+import { type LabelDeps, labelRoutes } from "./labels.api.ts";
 
-export function createLabelsFeature(): Feature {
-  return { routes: [...labelRoutes, ...artifactLabelRoutes] };
+export function createLabelsFeature(deps: LabelDeps): Feature {
+  return { routes: [...withDeps(deps, labelRoutes), ...artifactLabelRoutes] };
 }

@@ -3,6 +3,7 @@
 
 import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
+import type { Reader } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
 import { actorOf } from "../../auth/auth.ts";
 import type { Action } from "../../core/permission.ts";
@@ -24,7 +25,6 @@ import { pathParams } from "../../schema/api.ts";
 import type { ApiLabel, ApiLabelRequest } from "../../schema/index.ts";
 import { arrayOf, labelRequestSchema, labelSchema } from "../../schema/index.ts";
 import type { Project } from "../projects/projects.store.ts";
-import { findExcludingPolicy } from "./excluding-policies.store.ts";
 import type { Label, LabelFields, LabelProject } from "./labels.store.ts";
 import {
   changeLabel,
@@ -91,13 +91,13 @@ export const labelRoutes = [
     access: "user",
     audit,
     schema: { params: labelParams, body: labelRequestSchema },
-    async handle(context, request) {
+    async handle(context, request, deps: LabelDeps) {
       const label = await labelAt(context, request, "update");
       if (!label.ok) return label.error;
       const fields = fieldsOf(request.body);
       if (!fields.ok) return failed("bad-request", fields.error);
       const isRenamed = fields.value.name !== label.value.name;
-      const denied = isRenamed ? await denyIfExcluded(context, label.value, "rename") : null;
+      const denied = isRenamed ? await denyIfExcluded(context, deps, label.value, "rename") : null;
       if (denied !== null) return denied;
       const change = { id: label.value.id, ...fields.value, ...byOf(context, request) };
       const changed = await changeLabel(context.store, change);
@@ -111,10 +111,10 @@ export const labelRoutes = [
     access: "user",
     audit,
     schema: { params: labelParams },
-    async handle(context, request) {
+    async handle(context, request, deps: LabelDeps) {
       const label = await labelAt(context, request, "delete");
       if (!label.ok) return label.error;
-      const denied = await denyIfExcluded(context, label.value, "delete");
+      const denied = await denyIfExcluded(context, deps, label.value, "delete");
       if (denied !== null) return denied;
       const { id, name } = label.value;
       const removed = await deleteLabel(context.store, { id, ...byOf(context, request) });
@@ -254,8 +254,14 @@ async function labelAt(
   return scope.ok ? ok(label) : scope;
 }
 
+export interface LabelDeps {
+  /** Returns the ID of a replication policy from which the label withholds an artifact, or null. */
+  readonly findExcludingPolicy: (reader: Reader, label: Label) => Promise<number | null>;
+}
+
 async function denyIfExcluded(
   context: Context,
+  { findExcludingPolicy }: LabelDeps,
   label: Label,
   action: "rename" | "delete",
 ): Promise<ApiReply | null> {

@@ -18,8 +18,8 @@ import {
   value,
   withMeta,
 } from "../../meta/testing/meta-world.ts";
+import { createProject } from "../projects/project-creation.store.ts";
 import { deleteProject } from "../projects/project-removal.store.ts";
-import { createProject } from "../projects/projects.store.ts";
 import {
   addArtifactLabel,
   labelsOfArtifacts,

@@ -3,7 +3,7 @@
 import type { Env } from "@sampan/env";
 import { bindChecks } from "@sampan/env/health";
 import { expireLeases } from "../../content/blobs/layer-leases.ts";
-import type { Feature } from "../../management/feature.ts";
+import type { ContentFeature } from "../../content/feature.ts";
 import { dailySweep, loop } from "../../meta/loop.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
 import { createConversionJobs } from "./conversion.job.ts";
@@ -17,7 +17,7 @@ import type { ConversionDeps } from "./run.ts";
 export { listUnusedCopies } from "./unused-copies.ts";
 export type { ConversionDeps };
 
-export function createLazyPullFeature(env: Env, deps: ReconversionDeps): Feature {
+export function createLazyPullFeature(env: Env, deps: ReconversionDeps): ContentFeature {
   const run = async (signal: AbortSignal): Promise<void> => {
     if (!(await isReadOnly(deps.store))) await expireLeases(env.clock, deps.store, signal);
   };

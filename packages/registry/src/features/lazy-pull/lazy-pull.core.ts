@@ -1,6 +1,7 @@
 // Which projects and artifacts can have eStargz copies.
 
 import { mediaTypes } from "@sampan/oci/model";
+import { noCopiesInProxy } from "../projects/project-metadata.api.ts";
 
 export const conversionJobName = "ESTARGZ_CONVERSION";
 
@@ -12,8 +13,6 @@ export const tagCleanupJobName = "ESTARGZ_TAG_CLEANUP";
 /** Names the original in each copy, so that the copies of two originals differ. It grants nothing. */
 export const originalAnnotation = "io.sampan.estargz.original";
 
-export const noCopiesInProxy =
-  "a proxy cache project serves only what its upstream has; replicate the images into another project";
 export const noCopiesInVirtual =
   "a virtual project stores nothing, and serves the copies of its members";
 

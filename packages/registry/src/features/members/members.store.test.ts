@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import type { ProjectName } from "../../core/project-name.ts";
 import { failure, type MetaWorld, nowMs, value, withMeta } from "../../meta/testing/meta-world.ts";
+import { createProject } from "../projects/project-creation.store.ts";
 import { deleteProject } from "../projects/project-removal.store.ts";
-import { createProject } from "../projects/projects.store.ts";
 import { createUser } from "../users/users.store.ts";
 import {
   addMember,

@@ -2,6 +2,7 @@
 
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
+import type { PullCheck } from "../../auth/permissions/pull-check.ts";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import { createManifestKinds } from "../../content/manifests/manifest-kinds.ts";
 import type { Feature } from "../../management/feature.ts";
@@ -21,16 +22,15 @@ export interface PreheatFeatureDeps {
   readonly store: Store;
   readonly blobs: BlobStore;
   readonly swarm?: PreheatSwarm | undefined;
-  /** They supply the pull checks that an image must pass. */
-  readonly features: readonly Feature[];
+  /** An image must pass them to be preheated. */
+  readonly checks: readonly PullCheck[];
 }
 
 export function createPreheatFeature(
   env: Env,
-  { store, blobs, swarm, features }: PreheatFeatureDeps,
+  { store, blobs, swarm, checks }: PreheatFeatureDeps,
   { externalUrl = null }: { readonly externalUrl?: string | null },
 ): Feature {
-  const checks = features.flatMap((feature) => feature.pullChecks ?? []);
   const gate = { checks, kinds: createManifestKinds({ blobs }) };
   const deps = { env, store, gate, swarm, externalUrl };
   return {

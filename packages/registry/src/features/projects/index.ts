@@ -4,6 +4,8 @@ import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { Feature } from "../../management/feature.ts";
 import { dailySweep, loop } from "../../meta/loop.ts";
+import { rulesRoutes } from "../replication/rules/rules.api.ts";
+import { allowlistChangeRoutes } from "../vulnerability-policy/allowlist-changes.api.ts";
 import { sweepRepositories } from "./condemned-repositories.store.ts";
 import { metadataRoutes } from "./metadatas.api.ts";
 import { createProjectDeletionLoop } from "./project-deletions.job.ts";
@@ -12,7 +14,13 @@ import { projectRoutes } from "./projects.api.ts";
 
 export function createProjectsFeature(env: Env, { store }: { readonly store: Store }): Feature {
   return {
-    routes: [...projectRoutes, ...projectSummaryRoutes, ...metadataRoutes],
+    routes: [
+      ...projectRoutes,
+      ...projectSummaryRoutes,
+      ...metadataRoutes,
+      ...allowlistChangeRoutes,
+      ...rulesRoutes,
+    ],
     loops: [
       createProjectDeletionLoop(env, store),
       loop({

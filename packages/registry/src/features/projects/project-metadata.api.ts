@@ -5,8 +5,7 @@ import { err, ok, type Result } from "@sampan/env";
 import { doublestarProblem } from "../../core/pattern-check.ts";
 import { normalizeTrashSetting } from "../../core/trash-period.ts";
 import { findProjectSetting } from "../../schema/project-settings.ts";
-import { noCopiesInProxy } from "../lazy-pull/lazy-pull.core.ts";
-import { storageLimitBytesMax } from "../quotas/quota.core.ts";
+import { storageLimitBytesMax } from "../../schema/quota.ts";
 
 export function isProxyKey(key: string): boolean {
   return findProjectSetting(key)?.group === "proxy";
@@ -75,3 +74,6 @@ function readFlag(key: string, value: string): Result<"true" | "false", string> 
   if (yes.includes(value)) return ok("true");
   return no.includes(value) ? ok("false") : err(`metadata ${key} must be "true" or "false"`);
 }
+
+export const noCopiesInProxy =
+  "a proxy cache project serves only what its upstream has; replicate the images into another project";

@@ -1,15 +1,11 @@
 // Projects: /api/v2.0/projects.
 
 import { assert } from "@sampan/env";
-import type { Reader, Snapshot } from "@sampan/kv/txn";
+import type { Snapshot } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
-import { actorOf, type Identity } from "../../auth/auth.ts";
-import { administersProjects, isAdmin, subjectsIn } from "../../auth/permissions/permissions.ts";
-import {
-  type ReachableProject,
-  reachableProjects,
-  seenRepositories,
-} from "../../auth/permissions/visible-projects.ts";
+import { actorOf } from "../../auth/auth.ts";
+import { administersProjects, isAdmin } from "../../auth/permissions/permissions.ts";
+import { seenProjects } from "../../auth/permissions/visible-projects.ts";
 import { parseProjectName } from "../../core/project-name.ts";
 import { formatTrashPeriod } from "../../core/trash-period.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
@@ -219,21 +215,6 @@ function conditionsOf({ name, owner, public: isPublic }: ListQuery): Condition[]
       ? []
       : [{ field: "public", type: "is", value: String(isPublic) } as const]),
   ];
-}
-
-/**
- * Returns the projects visible to the caller, by name. A pull-only robot sees those it can pull.
- */
-export async function seenProjects(
-  reader: Reader,
-  identity: Identity,
-): Promise<ReachableProject[]> {
-  const subjectOf = await subjectsIn(reader, identity);
-  const seen = await reachableProjects(reader, identity, ["project:read", "repository:pull"]);
-  return seen.map((each) => ({
-    ...each,
-    repositories: seenRepositories(subjectOf(each.name), each),
-  }));
 }
 
 export async function createFromRequest(

@@ -8,7 +8,7 @@ import { findManifest } from "../../content/manifests/manifests.ts";
 import { findRepository, listRepositories } from "../../content/repositories/repositories.ts";
 import { listTags } from "../../content/tags/tags.ts";
 import { type ProjectName, parseProjectName } from "../../core/project-name.ts";
-import { formatRecord, newestFormat } from "../../meta/format.ts";
+import { formatRecord, isInstalled, newestFormat } from "../../meta/format.ts";
 import { brokenInvariants } from "../../meta/testing/invariants.ts";
 import {
   failure,
@@ -23,17 +23,12 @@ import {
   value,
   withMeta,
 } from "../../meta/testing/meta-world.ts";
-import { install, isInstalled } from "../system/installation.store.ts";
+import { install } from "../system/installation.store.ts";
 import { setPasswordHash } from "../users/password.store.ts";
 import { findUser } from "../users/users.store.ts";
+import { createProject } from "./project-creation.store.ts";
 import { deleteProject } from "./project-removal.store.ts";
-import {
-  changeProject,
-  createProject,
-  findProject,
-  findProjectById,
-  listProjects,
-} from "./projects.store.ts";
+import { changeProject, findProject, findProjectById, listProjects } from "./projects.store.ts";
 import { deleteRepository } from "./repository-deletion.store.ts";
 
 function check(sentence: string, body: (meta: MetaWorld) => Promise<void>): void {

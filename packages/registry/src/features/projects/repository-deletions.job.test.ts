@@ -45,7 +45,6 @@ import { createArtifactsFeature } from "../artifacts/index.ts";
 import { changeConfiguration } from "../configuration/configuration.store.ts";
 import { createCollector } from "../gc/collect.job.ts";
 import { setQuota } from "../quotas/quotas.store.ts";
-import { createVerdicts } from "../signing/index.ts";
 import { deleteProject } from "./project-removal.store.ts";
 import { condemnRepository } from "./repository-deletion.store.ts";
 import { createDeletionLoop, startRepositoryDeletion } from "./repository-deletions.job.ts";
@@ -252,7 +251,12 @@ worldTest("a registry that restarts during a deletion finishes it", {}, async (w
   const stream = { write: (line: string) => void lines.push(line) };
   const env = createNodeEnv({ service: "test", log: { level: "info", format: "json", stream } });
   const deps = { store: w.store, blobs: w.blobs };
-  const feature = createArtifactsFeature(env, { ...deps, verdicts: createVerdicts(env, deps) });
+  const feature = createArtifactsFeature(env, {
+    ...deps,
+    checks: [],
+    readAssessments: async () => [],
+    denyRepositoryName: async () => null,
+  });
   const stop = new AbortController();
   const loops = (feature.loops ?? []).map((loop) => runLoops(env, [loop], stop.signal));
   assert.notEqual(loops.length, 0);

@@ -16,10 +16,10 @@ import {
 } from "../../content/blobs/blob-links.ts";
 import { createUpload, deleteUpload } from "../../content/uploads/uploads.ts";
 import { projectOf } from "../../core/project-name.ts";
+import { proxyCacheActor } from "../../events/actor.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
 import { readBlobRecord } from "../storage/damage.store.ts";
-import { proxyCacheActor } from "./names.core.ts";
 import { Spool } from "./spool.ts";
 import type { CacheDeps, CachedRepository, Fetched } from "./upstream.ts";
 import { limitOf, storageThrew, storeFailed } from "./upstream.ts";

@@ -13,10 +13,11 @@ import { createHttpServer } from "../../http/server.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { by } from "../../meta/testing/deletion-world.ts";
 import { repository, value } from "../../meta/testing/meta-world.ts";
-import { createProject } from "../projects/projects.store.ts";
+import { createProject } from "../projects/project-creation.store.ts";
 import { condemnRepository } from "../projects/repository-deletion.store.ts";
 import { createRemoteRegistry } from "../registries/remote-registries.store.ts";
 import { createProxyCache } from "./proxy-cache.api.ts";
+import { createUpstreamLookups } from "./upstream-lookups.ts";
 
 worldTest("a pull by Docker Hub's short name waits for the deletion of its copy", {}, async (w) => {
   const { env, store, blobs } = w;
@@ -39,7 +40,8 @@ worldTest("a pull by Docker Hub's short name waits for the deletion of its copy"
   const connect = Object.assign(() => Promise.reject(new IoError("unavailable", "offline")), {
     close() {},
   });
-  const cache = createProxyCache(env, { store, blobs, connect, checks: [] }, {});
+  const lookups = createUpstreamLookups(env, { store, connect }, {});
+  const cache = createProxyCache(env, { store, blobs, lookups, checks: [] }, {});
   const findMissHandler = () => cache.handlerOf(project, id);
   const services = createDistributionServices(
     env,

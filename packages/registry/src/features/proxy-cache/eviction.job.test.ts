@@ -10,6 +10,7 @@ import {
 import { listTombstones } from "../../content/tags/tag-versions.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { jsonOf } from "../../distribution/testing/http-client.ts";
+import { proxyCacheActor } from "../../events/actor.ts";
 import type { LogEvent } from "../../events/event.ts";
 import { runRound } from "../../meta/loop-runner.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
@@ -19,9 +20,8 @@ import { compileFilters } from "../replication/policies/filters.core.ts";
 import type { Policy } from "../replication/policies/policy.core.ts";
 import { wantsEvent } from "../replication/workers/consumer.ts";
 import { createEviction } from "./eviction.job.ts";
-import { proxyCacheActor } from "./names.core.ts";
-import { createProxyCache } from "./proxy-cache.api.ts";
 import { imageOf, layerOf, openProxyWorld } from "./testing/proxy-world.ts";
+import { createUpstreamLookups } from "./upstream-lookups.ts";
 
 const artifacts = "/projects/hub/repositories/team%252Fapp/artifacts";
 const minuteMs = 60_000;
@@ -199,7 +199,7 @@ test("a full disk takes only the images that the upstream can supply again", asy
   await world.cache("there");
   upstream.contents.delete(`team/app/manifests/${gone.manifest.digest}`);
   const connect = createConnect(env, world, { retriesMax: 0 });
-  const cache = createProxyCache(env, { ...world, connect, checks: [] }, {});
+  const cache = createUpstreamLookups(env, { ...world, connect }, {});
   context.after(() => cache.close().then(connect.close));
   async function reclaim(): Promise<string[]> {
     for await (const image of createEviction(env, world).listReplaceable(

@@ -14,6 +14,7 @@ import {
   listRepositoryNames,
   type RepositoryCursor,
 } from "../../content/repositories/repositories.ts";
+import { proxyCacheActor } from "../../events/actor.ts";
 import { Ages } from "../../meta/ages/ages.ts";
 import { type Fail, type Loop, loop } from "../../meta/loop.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
@@ -23,12 +24,11 @@ import { isReadOnly, readConfiguration } from "../configuration/configuration.st
 import { findProjectById, findProjects, type Project } from "../projects/projects.store.ts";
 import { readQuota } from "../quotas/quotas.store.ts";
 import { countUsage } from "../quotas/usage-count.store.ts";
-import { atLatest } from "../retention/candidate-times.ts";
+import type { Candidate } from "../retention/candidate.core.ts";
 import { type CandidatePage, hasChanged, listCandidates } from "../retention/candidates.store.ts";
-import type { Candidate } from "../retention/evaluation.core.ts";
+import { atLatest } from "../retention/latest-times.ts";
 import { lockPulls } from "../retention/pull-times.store.ts";
 import type { Reclaimable } from "../storage/reclaimable.ts";
-import { proxyCacheActor } from "./names.core.ts";
 import { findOversized, storedBytes } from "./oversized.store.ts";
 import { keepsDeleted, limitOf } from "./upstream.ts";
 import { listProxyProjects } from "./upstream-links.store.ts";

@@ -8,7 +8,7 @@ import { formatCacheIdentity, summarizeSilences } from "@sampan/oci/model";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { Project } from "../projects/projects.store.ts";
 import { listKnownCaches } from "../pulls/caches.store.ts";
-import { isSilent } from "../retention/silent-caches.core.ts";
+import { isSilent } from "../pulls/known-cache.core.ts";
 
 export interface IdentityOptions {
   readonly instance?: string;

@@ -1,31 +1,52 @@
 // Proxy cache projects, which fetch what they lack from an upstream registry.
 
 import type { Env } from "@sampan/env";
-import { projectOf } from "../../core/project-name.ts";
+import type { ContentFeature } from "../../content/feature.ts";
 import type { FindMissHandler } from "../../distribution/context.ts";
 import { refuseChanges } from "../../distribution/miss-handler.ts";
 import { createProjectCache, type ProjectCacheDeps } from "../../distribution/project-cache.ts";
 import { type Loop, loop, type Next } from "../../meta/loop.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { findProject } from "../projects/projects.store.ts";
 import { createConnect } from "../registries/connection.ts";
 import type { ListReclaimable } from "../storage/reclaimable.ts";
-import type { RepairSource } from "../storage/repair-source.ts";
-import { createEviction, type Eviction, type EvictionDeps } from "./eviction.job.ts";
+import { createEviction, type EvictionDeps } from "./eviction.job.ts";
 import type { IdentityOptions } from "./identity.ts";
 import type { ManifestOptions } from "./manifests.api.ts";
 import type { ProxyCache, ProxyCacheDeps } from "./proxy-cache.api.ts";
 import { createUnsentPulls, readUnsentPulls } from "./unsent-pulls.store.ts";
-
-export { findProxyProjectUse } from "./upstream-links.store.ts";
+import { createUpstreamLookups, type UpstreamLookups } from "./upstream-lookups.ts";
 
 export type ProxyCacheOptions = ManifestOptions;
 
+/** The part that stores no blob. It is created first, because the guard of the disk evicts from caches. */
+export interface UpstreamsFeature extends ContentFeature {
+  readonly lookups: UpstreamLookups;
+  readonly listReplaceable: ListReclaimable;
+}
+
+export function createUpstreamsFeature(
+  env: Env,
+  deps: EvictionDeps,
+  options: IdentityOptions,
+): UpstreamsFeature {
+  // A client is waiting, and either the cached copy or its own retry serves it better than a backoff.
+  const connect = createConnect(env, deps, { retriesMax: 0, remembersWaits: true });
+  const lookups = createUpstreamLookups(env, { store: deps.store, connect }, options);
+  const eviction = createEviction(env, deps);
+  return {
+    routes: [],
+    loops: [eviction.loop],
+    repairSources: [{ name: "upstream", candidates: lookups.repairCandidates }],
+    lookups,
+    listReplaceable: (signal) => eviction.listReplaceable(lookups.isUpstream, signal),
+    async close() {
+      await lookups.close();
+      connect.close();
+    },
+  };
+}
+
 export interface ProxyCacheFeature {
   readonly findMissHandler: FindMissHandler;
-  readonly eviction: Eviction;
-  readonly listReplaceable: ListReclaimable;
-  readonly repairCandidates: RepairSource["candidates"];
   /** Resumes the reports of pulls that an earlier process has left. */
   readonly unsentReports: Loop;
   /** Aborts the downloads in progress, and saves the unsent reports. */
@@ -36,18 +57,15 @@ const loadRetryMs = 2_000;
 
 export function createProxyCacheFeature(
   env: Env,
-  deps: Omit<ProxyCacheDeps, "connect" | "unsentPulls"> & ProjectCacheDeps & EvictionDeps,
-  options: ProxyCacheOptions & IdentityOptions,
+  deps: Omit<ProxyCacheDeps, "unsentPulls"> & ProjectCacheDeps,
+  options: ProxyCacheOptions,
 ): ProxyCacheFeature {
-  // A client is waiting, and either the cached copy or its own retry serves it better than a backoff.
-  const connect = createConnect(env, deps, { retriesMax: 0, remembersWaits: true });
   let loaded: Promise<ProxyCache> | null = null;
-  const eviction = createEviction(env, deps);
   const unsentPulls = createUnsentPulls(deps.store);
 
   function load(): Promise<ProxyCache> {
     loaded ??= import("./proxy-cache.api.ts").then(({ createProxyCache }) =>
-      createProxyCache(env, { ...deps, connect, unsentPulls }, options),
+      createProxyCache(env, { ...deps, unsentPulls }, options),
     );
     return loaded;
   }
@@ -74,20 +92,9 @@ export function createProxyCacheFeature(
       if (project.registryId === undefined) return null;
       return (await load()).handlerOf(project, project.registryId);
     }),
-    eviction,
-    async *repairCandidates(wanted, signal) {
-      const projects = await withSnapshot(deps.store, (reader) =>
-        Promise.all(wanted.repositories.map(projectOf).map((it) => it && findProject(reader, it))),
-      );
-      if (projects.every((project) => project?.registryId === undefined)) return;
-      yield* (await load()).repairCandidates(wanted, signal);
-    },
-    listReplaceable: (signal) =>
-      eviction.listReplaceable(async (manifest) => (await load()).isUpstream(manifest), signal),
     async close() {
       await (await loaded)?.close();
       await unsentPulls.flush();
-      connect.close();
     },
   };
 }

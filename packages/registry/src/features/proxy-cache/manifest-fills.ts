@@ -15,13 +15,13 @@ import { locateBlob } from "../../content/blobs/blob-links.ts";
 import type { ManifestContent } from "../../content/manifests/content-records.ts";
 import { putManifest } from "../../content/manifests/manifest-push.ts";
 import { manifestInlineBytesMax } from "../../content/manifests/manifests.ts";
+import { proxyCacheActor } from "../../events/actor.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
 import { unlimitedBytes } from "../quotas/quota.core.ts";
 import { readQuotas } from "../quotas/quotas.store.ts";
 import type { BlobDownloads } from "./blob-downloads.ts";
 import { neededChildren } from "./cached-platforms.ts";
-import { proxyCacheActor } from "./names.core.ts";
 import type { CacheDeps, CachedRepository, Fetched } from "./upstream.ts";
 import { fetchFailed, storageThrew, storeFailed } from "./upstream.ts";
 

@@ -1,6 +1,8 @@
 // Maps a requested repository of a proxy cache project to its upstream name and its stored name.
 
 import { parseRepositoryName, type RepositoryName } from "@sampan/oci/model";
+import { addressOf, type RegistryType } from "../registries/registry-type.core.ts";
+import { parseMirrorHost } from "../routing/hosts.core.ts";
 
 export interface ProxyNames {
   readonly remote: RepositoryName;
@@ -34,5 +36,13 @@ export function isDockerHub({ type, url }: Endpoint): boolean {
   return type === "docker-hub" || dockerHubUrl.test(url);
 }
 
-/** The user name of the cache's writes and evictions in the audit log. */
-export const proxyCacheActor = "proxy-cache";
+/**
+ * Returns the host that requests to an endpoint name in `ns`: the mirrored one, unless it is the
+ * endpoint's.
+ */
+export function namespaceFor(
+  mirrorHost: string | undefined,
+  endpoint: { readonly type: RegistryType; readonly url: string },
+): string | undefined {
+  return mirrorHost === parseMirrorHost(addressOf(endpoint).host) ? undefined : mirrorHost;
+}

@@ -1,9 +1,8 @@
 // Answers the /v2/ requests of proxy cache projects. Stored content is served by the ordinary handlers.
 
-import { type Env, IoError } from "@sampan/env";
+import type { Env } from "@sampan/env";
 import type { PullReportStore, UnsentPull } from "@sampan/oci/remote";
 import type { PullCheck } from "../../auth/permissions/pull-check.ts";
-import type { ProjectName } from "../../core/project-name.ts";
 import type { MissHandler } from "../../distribution/context.ts";
 import { getBlob } from "../../distribution/endpoints/blobs.ts";
 import { getManifest, headManifest } from "../../distribution/endpoints/manifests.ts";
@@ -13,36 +12,26 @@ import { afterDeletion } from "../../distribution/miss-handler.ts";
 import { failureReply, type Reply } from "../../distribution/reply.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { projectSetting } from "../../schema/project-settings.ts";
-import { findProject, type Project } from "../projects/projects.store.ts";
-import type { Connect } from "../registries/connection.ts";
+import type { Project } from "../projects/projects.store.ts";
 import { findRemoteRegistry } from "../registries/remote-registries.store.ts";
-import { remoteCandidate } from "../registries/repair-candidate.ts";
-import { namespaceFor } from "../routing/hosts.core.ts";
-import type { RepairSource } from "../storage/repair-source.ts";
 import { createBlobDownloads } from "./blob-downloads.ts";
 import { serveBlob } from "./blobs.api.ts";
-import type { IsUpstream } from "./eviction.job.ts";
-import { createIdentify, type IdentityOptions } from "./identity.ts";
 import { getMergedReferrers, getMergedTags } from "./lists.api.ts";
 import { createServeManifest, type ManifestOptions, type ProxyRequest } from "./manifests.api.ts";
-import { isDockerHub, type ProxyNames, proxyNamesOf } from "./names.core.ts";
+import { isDockerHub, proxyNamesOf } from "./names.core.ts";
 import { parseRepositoryFilter } from "./repository-filter.ts";
 import type { Resolved } from "./revalidation.ts";
 import { type CacheDeps, type CachedRepository, createTasks } from "./upstream.ts";
+import type { UpstreamLookups } from "./upstream-lookups.ts";
 import { createUpstreamPulls } from "./upstream-pulls.ts";
 
 export interface ProxyCacheDeps extends Omit<CacheDeps, "tasks"> {
-  readonly connect: Connect;
+  readonly lookups: UpstreamLookups;
   readonly checks: readonly PullCheck[];
   readonly unsentPulls?: PullReportStore;
 }
 
-/** An upload may be waiting for the eviction that asks. */
-const presenceTimeoutMs = 5_000;
-
 export interface ProxyCache {
-  readonly isUpstream: IsUpstream;
-  readonly repairCandidates: RepairSource["candidates"];
   handlerOf(project: Project, registryId: number): Promise<MissHandler>;
   /** Reports the pulls that an earlier process has left. */
   restore(pulls: readonly UnsentPull[]): void;
@@ -52,10 +41,10 @@ export interface ProxyCache {
 export function createProxyCache(
   env: Env,
   deps: ProxyCacheDeps,
-  options: ManifestOptions & IdentityOptions,
+  options: ManifestOptions,
 ): ProxyCache {
   const tasks = createTasks(env);
-  const identify = createIdentify(env.clock, deps.store, options);
+  const { repositoryOf, findRepository } = deps.lookups;
   const downloads = createBlobDownloads(env, { ...deps, tasks });
   const upstreamPulls = createUpstreamPulls(env, { ...deps, tasks });
   const requests = env.metrics.counter("sampan_registry_proxy_cache_requests_total", {
@@ -90,40 +79,6 @@ export function createProxyCache(
     return route.handle(context, call);
   }
 
-  function repositoryOf(
-    of: Pick<CachedRepository, "project" | "isOnDockerHub"> & { readonly registryId: number },
-    { local, remote }: ProxyNames,
-  ): CachedRepository {
-    return {
-      project: of.project,
-      name: local,
-      isOnDockerHub: of.isOnDockerHub,
-      async upstream(signal) {
-        const connection = await deps.connect(of.registryId);
-        if (!connection.ok) throw new IoError("unavailable", connection.error.message);
-        if (signal.aborted) connection.value.close();
-        else signal.addEventListener("abort", () => connection.value.close());
-        const namespace = namespaceFor(
-          of.project.mirrorHost ?? of.project.formerMirrorHost,
-          connection.value.registry,
-        );
-        return connection.value.repository(remote, namespace, await identify(of.project));
-      },
-    };
-  }
-
-  function findRepository(name: string): Promise<CachedRepository | null> {
-    return withSnapshot(deps.store, async (reader) => {
-      const project = await findProject(reader, name.split("/")[0] as ProjectName);
-      if (project?.registryId === undefined) return null;
-      const { registryId } = project;
-      const registry = await findRemoteRegistry(reader, registryId);
-      const names = proxyNamesOf(name, registry);
-      if (registry === null || names === null) return null;
-      return repositoryOf({ project, registryId, isOnDockerHub: isDockerHub(registry) }, names);
-    });
-  }
-
   async function handlerOf(project: Project, registryId: number): Promise<MissHandler> {
     const registry = await withSnapshot(deps.store, (reader) =>
       findRemoteRegistry(reader, registryId),
@@ -151,22 +106,6 @@ export function createProxyCache(
 
   return {
     handlerOf,
-    async isUpstream({ repository: name, digest }) {
-      const repository = await findRepository(name);
-      if (repository === null) return null;
-      const head = await tasks.run(presenceTimeoutMs, async (signal) =>
-        (await repository.upstream(signal)).headManifest({ type: "digest", digest }, signal),
-      );
-      if (head.ok) return head.value.digest === digest;
-      return head.error.code === "not-found" ? false : null;
-    },
-    async *repairCandidates(wanted, signal) {
-      for (const name of wanted.repositories) {
-        const cached = await findRepository(name);
-        const origin = `the upstream of ${name}`;
-        if (cached) yield remoteCandidate(origin, () => cached.upstream(signal), wanted, signal);
-      }
-    },
     restore: (pulls) => upstreamPulls.restore(pulls, findRepository),
     close() {
       upstreamPulls.close();

@@ -9,11 +9,11 @@ import { listParents } from "../../content/manifests/artifact-visibility.ts";
 import { deleteManifest } from "../../content/manifests/manifest-removal.ts";
 import { statManifest } from "../../content/manifests/manifests.ts";
 import { listReferrers } from "../../content/manifests/referrers.ts";
+import { proxyCacheActor } from "../../events/actor.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { signatureTag } from "../artifacts/accessories/accessories.store.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
 import { keyOf, manifestTimeoutMs } from "./manifest-fills.ts";
-import { proxyCacheActor } from "./names.core.ts";
 import type { Revalidation } from "./revalidation.ts";
 import { type CacheDeps, type CachedRepository, keepsDeleted } from "./upstream.ts";
 

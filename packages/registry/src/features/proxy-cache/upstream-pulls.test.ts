@@ -4,11 +4,13 @@ import { createSimulatedWorld } from "@sampan/env/simulated";
 import { pulledAgoHeader, type RepositoryName, uncountedHeaders } from "@sampan/oci/model";
 import { createAuth } from "../../auth/auth.ts";
 import { runLoops } from "../../meta/loop-runner.ts";
+import { createConnect } from "../registries/connection.ts";
 import { createProxyCacheFeature } from "./index.ts";
 import { isDockerHub } from "./names.core.ts";
 import { imageOf, openProxyWorld } from "./testing/proxy-world.ts";
 import { readUnsentPulls } from "./unsent-pulls.store.ts";
 import { type CachedRepository, createTasks } from "./upstream.ts";
+import { createUpstreamLookups } from "./upstream-lookups.ts";
 import { createUpstreamPulls } from "./upstream-pulls.ts";
 
 const [one, last] = [imageOf("one"), imageOf("last")];
@@ -113,16 +115,18 @@ test("the next process sends the reports that are left in the store", async (con
   assert.equal((await readUnsentPulls(store)).length, 1);
   upstream.reports.length = 0;
 
+  const connect = createConnect(env, { store });
   const deps = {
     store,
     blobs,
     auth: createAuth(env, { store }, { mode: "none" }),
     checks: [],
-    flushPulls: async () => {},
+    lookups: createUpstreamLookups(env, { store, connect }, {}),
   };
   const next = createProxyCacheFeature(env, deps, {});
   await runLoops(env, [next.unsentReports], new AbortController().signal);
   while (upstream.reports.length === 0) await env.clock.sleep(20);
   await next.close();
+  connect.close();
   assert.deepEqual(upstream.reports, [pathOf(one)]);
 });

@@ -7,7 +7,7 @@ import { type RepositoryName, summarizeSilences } from "@sampan/oci/model";
 import { anyRepositories } from "../../content/repositories/repositories.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import type { Table } from "../../meta/table.ts";
-import { cacheTimeStepMs, type KnownCache } from "../retention/silent-caches.core.ts";
+import { cacheTimeStepMs, type KnownCache } from "./known-cache.core.ts";
 import { allCaches, type CacheTime, lostCaches, repositoryCaches } from "./tables.store.ts";
 
 /** A record lists this many caches, and a summary of those that have been silent for longer. */

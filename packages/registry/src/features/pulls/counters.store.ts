@@ -9,13 +9,13 @@ import { mayBeBehindReplica, noteLostVersions } from "../../content/tags/tag-ver
 import { forgetSightings } from "../../meta/ages/ages.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { ignoreUnreadable } from "../../meta/record-bytes.ts";
-import type { PullLoss } from "../retention/evaluation.core.ts";
 import {
   type CounterRecord,
   earlierLosses,
   flushRequests,
   lastAnswered,
   lastLoss,
+  type PullLoss,
   pullCounters,
 } from "./tables.store.ts";
 

@@ -19,7 +19,7 @@ import { forgetSightings, isFuture, wasAhead } from "../../meta/ages/ages.ts";
 import { getGroups } from "../../meta/groups.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
-import { millisecondsOf } from "../backup/origin.store.ts";
+import { millisecondsOf } from "../../meta/snapshot.ts";
 import { decodeNumber, pullCounts, pullTimes } from "./tables.store.ts";
 
 export interface RepositoryPulls {

@@ -7,7 +7,6 @@ import { readable } from "../../meta/record-bytes.ts";
 import { json, type Repair, table } from "../../meta/table.ts";
 import { listValues } from "../../meta/table-scans.ts";
 import { varint } from "../../meta/value-formats.ts";
-import type { PullLoss } from "../retention/evaluation.core.ts";
 
 export const pullCounts = table({
   prefix: "SW",
@@ -140,3 +139,11 @@ export const lostCaches = table({
   name: "the list of lost caches",
   ...cacheTimes,
 });
+
+/** The time up to which pulls may be missing from the store, and why. */
+export interface PullLoss {
+  readonly untilMs: number;
+  readonly reason: string;
+  /** The times of the earlier losses that only crashes have followed. */
+  readonly earlierMs?: readonly number[];
+}

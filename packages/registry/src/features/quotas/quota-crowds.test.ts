@@ -28,7 +28,7 @@ import {
   withMeta,
 } from "../../meta/testing/meta-world.ts";
 import { brokenReservations } from "../../meta/testing/reservations.ts";
-import { createProject } from "../projects/projects.store.ts";
+import { createProject } from "../projects/project-creation.store.ts";
 import { unlimitedBytes } from "./quota.core.ts";
 import { findExcess } from "./quota-reservations.store.ts";
 import { readQuota } from "./quotas.store.ts";

@@ -22,7 +22,7 @@ import {
   value,
   withMeta,
 } from "../../meta/testing/meta-world.ts";
-import { createProject } from "../projects/projects.store.ts";
+import { createProject } from "../projects/project-creation.store.ts";
 import { deleteRepository } from "../projects/repository-deletion.store.ts";
 import { unlimitedBytes } from "./quota.core.ts";
 import { setQuota } from "./quotas.store.ts";

@@ -30,7 +30,7 @@ import {
 } from "../../meta/testing/meta-world.ts";
 import { brokenReservations } from "../../meta/testing/reservations.ts";
 import { condemnUnneeded } from "../gc/mark-phase.store.ts";
-import { createProject } from "../projects/projects.store.ts";
+import { createProject } from "../projects/project-creation.store.ts";
 import { unlimitedBytes } from "./quota.core.ts";
 import { refreshReservations } from "./quota-reservations.store.ts";
 import { readQuota, setQuota } from "./quotas.store.ts";

@@ -1,13 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import {
-  charge,
-  describeExcess,
-  refund,
-  storageLimitBytesMax,
-  storageLimitProblem,
-  type Usage,
-} from "./quota.core.ts";
+import { storageLimitBytesMax } from "../../schema/quota.ts";
+import { charge, describeExcess, refund, storageLimitProblem, type Usage } from "./quota.core.ts";
 
 const usage = (usedBytes: number, more: Partial<Usage> = {}): Usage => ({
   hardBytes: 1_000,

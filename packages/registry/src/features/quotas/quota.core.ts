@@ -3,11 +3,10 @@
 
 import type { Result } from "@sampan/env";
 import { formatBytes } from "@sampan/env/parse";
+import { storageLimitBytesMax } from "../../schema/quota.ts";
 
 /** Harbor's value for no limit. */
 export const unlimitedBytes = -1;
-/** Harbor's maximum: 1,024 TiB. */
-export const storageLimitBytesMax = 2 ** 50;
 
 /** Percentage of the limit, the same as in Harbor. */
 const warningPercent = 85;

@@ -33,8 +33,8 @@ import {
   value,
   withMeta,
 } from "../../meta/testing/meta-world.ts";
+import { createProject } from "../projects/project-creation.store.ts";
 import { deleteProject } from "../projects/project-removal.store.ts";
-import { createProject } from "../projects/projects.store.ts";
 import { deleteRepository } from "../projects/repository-deletion.store.ts";
 import { unlimitedBytes } from "./quota.core.ts";
 import { readQuota, readQuotas, setQuota } from "./quotas.store.ts";

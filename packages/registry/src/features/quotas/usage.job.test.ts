@@ -21,7 +21,7 @@ import {
   value,
   withMeta,
 } from "../../meta/testing/meta-world.ts";
-import { createProject } from "../projects/projects.store.ts";
+import { createProject } from "../projects/project-creation.store.ts";
 import { unlimitedBytes } from "./quota.core.ts";
 import { readQuotas, setQuota } from "./quotas.store.ts";
 import { noteCount } from "./tables.store.ts";

@@ -11,7 +11,8 @@ import { type ProjectName, projectOf } from "../../core/project-name.ts";
 import { createOutbox } from "../../events/outbox.ts";
 import { live } from "../../meta/record-state.ts";
 import type { ProjectEntry, RepositoryEntry } from "../journal/entries.core.ts";
-import { addProject, findProject, insertProject, putIsPublic } from "../projects/projects.store.ts";
+import { addProject, insertProject } from "../projects/project-creation.store.ts";
+import { findProject, putIsPublic } from "../projects/projects.store.ts";
 import { projectRecords } from "../projects/tables.store.ts";
 import { setLocalName, sharedProject } from "../routing/local-names.store.ts";
 

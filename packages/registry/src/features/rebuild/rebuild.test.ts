@@ -38,7 +38,8 @@ import {
 } from "../journal/format.ts";
 import { createLabel, listLabels } from "../labels/labels.store.ts";
 import { labelIdsOf } from "../labels/tables.store.ts";
-import { createProject, effectiveVisibility, findProject } from "../projects/projects.store.ts";
+import { createProject } from "../projects/project-creation.store.ts";
+import { effectiveVisibility, findProject } from "../projects/projects.store.ts";
 import { projectRecords } from "../projects/tables.store.ts";
 import { readPullLoss } from "../pulls/counters.store.ts";
 import { quotaRecords } from "../quotas/tables.store.ts";

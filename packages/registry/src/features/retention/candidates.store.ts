@@ -22,7 +22,7 @@ import { ignoreUnreadable } from "../../meta/record-bytes.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
 import { oneSnapshot } from "../../meta/snapshot.ts";
 import { readSparedUntil } from "../trash/restore/restored.store.ts";
-import type { Candidate } from "./evaluation.core.ts";
+import type { Candidate } from "./candidate.core.ts";
 import { type PushedManifest, readPulls } from "./pull-times.store.ts";
 
 /** Each costs six reads, which the embedded store may answer without yielding to requests. */

@@ -5,10 +5,10 @@ import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { listRepositoryNames } from "../../content/repositories/repositories.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { readMinimums } from "../system-policy/policy.store.ts";
+import type { Rule } from "../system-policy/rules.core.ts";
 import { isEmptied, rulesFor } from "./evaluation.core.ts";
 import { type Evaluator, evaluatePart } from "./part.ts";
 import { createPause } from "./pause.ts";
-import type { Rule } from "./policy.core.ts";
 import { findPolicy } from "./records.store.ts";
 
 const namesMax = 10_000;

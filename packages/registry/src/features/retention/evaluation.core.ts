@@ -1,40 +1,16 @@
 // Decides what the rules retain, as Harbor does. Each rule selects some of a repository's artifacts and
 // applies its template to those. Whatever any rule retains is retained.
 
-import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
+import type { RepositoryName, Tag } from "@sampan/oci/model";
 import type { TagVersion } from "../../core/loose-version.ts";
 import { parseSelector } from "../../core/selector.ts";
-import { isRange, type PolicyFields, type Rule, type Selector } from "./policy.core.ts";
-import {
-  type KnownCache,
-  mayStillServe,
-  type SilentCache,
-  silentCachesFor,
-} from "./silent-caches.core.ts";
+import type { KnownCache } from "../pulls/known-cache.core.ts";
+import type { PullLoss } from "../pulls/tables.store.ts";
+import type { RetentionSelector, Rule } from "../system-policy/rules.core.ts";
+import type { Candidate } from "./candidate.core.ts";
+import { isRange, type PolicyFields } from "./policy.core.ts";
+import { mayStillServe, type SilentCache, silentCachesFor } from "./silent-caches.core.ts";
 import { contendersAmong, highestOf, rangeTestOf, versionBy } from "./versions.core.ts";
-
-/** An artifact that the rules apply to. Times are milliseconds since the epoch. */
-export interface Candidate {
-  readonly digest: Digest;
-  readonly createdMs: number;
-  /** The earliest moment that `createdMs` can stand for. */
-  readonly createdFromMs?: number;
-  /** When it was last pushed by digest, or else `createdMs`. */
-  readonly repushedMs: number;
-  /** Its last pull, by any tag, by digest or of a child; 0 if it was never pulled. */
-  readonly pulledMs: number;
-  /** The pull times of its tags and children that `pulledMs` exceeds, perhaps by a wrong clock. */
-  readonly earlierPullsMs?: readonly number[];
-  /** The last pull of a child before `createdMs`. It counts if that time came from a wrong clock. */
-  readonly childPulledMs?: number;
-  /** It was restored, and stays until then whatever the rules retain. */
-  readonly sparedUntilMs?: number;
-  readonly tags: readonly { readonly tag: Tag; readonly pushedMs: number }[];
-  /** The names of its labels. They are read only if a rule selects by label. */
-  readonly labels?: readonly string[];
-  /** The artifact as it was read, if these times allow for a wrong clock. */
-  readonly stored?: Candidate;
-}
 
 /** An expiry that cannot be read never comes. */
 export const unreadableExpiry = Number.POSITIVE_INFINITY;
@@ -57,13 +33,13 @@ export function itemsOf(candidate: Candidate, unit: PolicyFields["unit"]): Item[
   return [{ candidate, tags: tags.map(({ tag }) => tag), pushedMs }];
 }
 
-function compile({ pattern, excludes }: Selector): (name: string) => boolean {
+function compile({ pattern, excludes }: RetentionSelector): (name: string) => boolean {
   const parsed = parseSelector(pattern);
   if (!parsed.ok) throw new Error(`cannot apply the pattern ${pattern}: ${parsed.error}`);
   return (name) => parsed.value(name) !== excludes;
 }
 
-function tagTestOf(rule: Rule, selector: Selector): (tag: string) => boolean {
+function tagTestOf(rule: Rule, selector: RetentionSelector): (tag: string) => boolean {
   const test = compile(selector);
   return isRange(selector) ? rangeTestOf(rule, selector, test) : test;
 }
@@ -260,14 +236,6 @@ export function explainerOf(rule: Rule): (item: Item, isRetained: boolean) => st
 export function explainExpiry(expiresMs: number, nowMs: number): string {
   if (expiresMs === unreadableExpiry) return "its expiry is unreadable";
   return `${expiresMs > nowMs ? "expires" : "expired"} ${new Date(expiresMs).toISOString().slice(0, 19)}Z`;
-}
-
-/** The time up to which pulls may be missing from the store, and why. */
-export interface PullLoss {
-  readonly untilMs: number;
-  readonly reason: string;
-  /** The times of the earlier losses that only crashes have followed. */
-  readonly earlierMs?: readonly number[];
 }
 
 /** A rule that counts artifacts assumes that those in use are pulled again within this time. */

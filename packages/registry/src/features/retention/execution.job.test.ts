@@ -20,8 +20,8 @@ import {
 import { changeConfiguration } from "../configuration/configuration.store.ts";
 import { addArtifactLabel, removeArtifactLabel } from "../labels/artifact-labels.store.ts";
 import { createLabel } from "../labels/labels.store.ts";
+import { createProject } from "../projects/project-creation.store.ts";
 import { deleteProject } from "../projects/project-removal.store.ts";
-import { createProject } from "../projects/projects.store.ts";
 import { deleteRepository } from "../projects/repository-deletion.store.ts";
 import { addPulls } from "../pulls/pulls.store.ts";
 import { changeSystemPolicy } from "../system-policy/policy.store.ts";

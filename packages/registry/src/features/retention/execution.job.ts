@@ -10,11 +10,12 @@ import { listExecutions } from "../../jobs/executions.ts";
 import { FinalJobError, type JobContext } from "../../jobs/job-kind.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { readMinimums } from "../system-policy/policy.store.ts";
+import type { Rule } from "../system-policy/rules.core.ts";
 import { isEmptied, rulesFor } from "./evaluation.core.ts";
 import { deleteHistory, History } from "./history.ts";
 import { PackedManifests } from "./packed-manifests.core.ts";
 import { createPause } from "./pause.ts";
-import type { Policy, Rule } from "./policy.core.ts";
+import type { Policy } from "./policy.core.ts";
 import {
   type Counts,
   findPolicy,

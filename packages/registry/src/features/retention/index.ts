@@ -17,15 +17,19 @@ import { createReplicaPulls } from "./replica-pulls.ts";
 /** A run waits for the pulls of other processes when it starts, and again at this interval. */
 const pullsAgeMsMax = 10_000;
 
+export interface RetentionDeps {
+  readonly store: Store;
+  readonly localRepository: OpenLocalRepository;
+  readonly connect: Connect;
+  /** Resolves when every process has written the pulls that it served before `sinceMs`. */
+  readonly flushPulls: (sinceMs: number) => Promise<void>;
+  /** Resolves when the caches have had time to report the pulls of the last outage. */
+  readonly awaitReports?: (signal: AbortSignal) => Promise<void>;
+}
+
 export function createRetentionFeature(
   env: Env,
-  deps: {
-    readonly store: Store;
-    readonly localRepository: OpenLocalRepository;
-    readonly connect: Connect;
-    readonly flushPulls: (sinceMs: number) => Promise<void>;
-    readonly awaitReports?: (signal: AbortSignal) => Promise<void>;
-  },
+  deps: RetentionDeps,
   { graceMs }: { readonly graceMs: number },
 ): Feature {
   const { store, localRepository, flushPulls, awaitReports } = deps;

@@ -9,10 +9,11 @@ import { withSnapshot } from "../../meta/snapshot.ts";
 import { readImmutableTags } from "../immutability/immutable-tags.store.ts";
 import { listKnownCaches } from "../pulls/caches.store.ts";
 import { readPullLoss } from "../pulls/counters.store.ts";
-import { atEarliest, atLatest } from "./candidate-times.ts";
+import type { Rule } from "../system-policy/rules.core.ts";
+import type { Candidate } from "./candidate.core.ts";
+import { atEarliest } from "./candidate-times.ts";
 import { listCandidates } from "./candidates.store.ts";
 import {
-  type Candidate,
   dependsOnPulls,
   explainExpiry,
   explainerOf,
@@ -23,8 +24,9 @@ import {
   selectorOf,
 } from "./evaluation.core.ts";
 import { readExpiry } from "./expiry.ts";
+import { atLatest } from "./latest-times.ts";
 import { PackedPages } from "./packed-pages.core.ts";
-import { labelNamesOf, type PolicyFields, type Rule } from "./policy.core.ts";
+import { labelNamesOf, type PolicyFields } from "./policy.core.ts";
 import type { Removal } from "./removal.ts";
 import type { ReplicaPulls } from "./replica-pulls.ts";
 import { withLabels } from "./rule-labels.store.ts";

@@ -2,7 +2,8 @@
 
 import type { ProjectName } from "../../core/project-name.ts";
 import { markOf } from "../../core/selector.ts";
-import type { ApiRetentionRule, RetentionTemplate } from "../../schema/index.ts";
+import type { ApiRetentionRule } from "../../schema/index.ts";
+import type { RetentionSelector, Rule } from "../system-policy/rules.core.ts";
 
 export interface PolicyFields {
   readonly rules: readonly Rule[];
@@ -22,27 +23,6 @@ export interface Policy extends PolicyFields {
   readonly changeTs: string;
 }
 
-export interface Rule {
-  readonly id: number;
-  readonly priority: number;
-  readonly disabled: boolean;
-  readonly template: RetentionTemplate;
-  /** The number of artifacts or days; 0 for `always`. */
-  readonly amount: number;
-  /** A repository or an artifact must pass all of its selectors. */
-  readonly repositories: readonly Selector[];
-  readonly tags: readonly Selector[];
-  /** An artifact must have all of `labels`, and not all of `excludeLabels`. Neither is ever empty. */
-  readonly labels?: readonly string[];
-  readonly excludeLabels?: readonly string[];
-  /** The labels that had those names when the rule was saved (rule-labels.store.ts). */
-  readonly boundLabels?: readonly { readonly id: number; readonly name: string }[];
-  /** An artifact with an expiry is retained until then, and the template decides about the others. */
-  readonly expiry?: true;
-  /** It reads `1.0` and the like as versions (versions.core.ts). */
-  readonly looseVersions?: true;
-}
-
 export function labelNamesOf({ labels = [], excludeLabels = [] }: Rule): string[] {
   return [...new Set([...labels, ...excludeLabels])];
 }
@@ -51,14 +31,8 @@ export function labelNamesOf({ labels = [], excludeLabels = [] }: Rule): string[
 export const hasOwnFields = (rule: Rule): boolean =>
   rule.expiry === true || labelNamesOf(rule).length > 0;
 
-export interface Selector {
-  readonly pattern: string;
-  readonly excludes: boolean;
-  /** Whether an untagged artifact counts as matching the pattern; null if the client did not say. */
-  readonly untagged: boolean | null;
-}
-
-export const isRange = ({ pattern }: Selector): boolean => markOf(pattern)?.mark === "semver";
+export const isRange = ({ pattern }: RetentionSelector): boolean =>
+  markOf(pattern)?.mark === "semver";
 
 export type Decorations = readonly [matches: string, excludes: string];
 
@@ -80,7 +54,7 @@ export function ownFieldsOf({ labels = [], excludeLabels = [], expiry }: Rule) {
 export function apiRule(rule: Rule): ApiRetentionRule {
   const { id, priority, disabled, template, amount } = rule;
   const readsVersions = template === "latestVersionK" || rule.tags.some(isRange);
-  const apiSelectors = (selectors: readonly Selector[], decorations: Decorations) =>
+  const apiSelectors = (selectors: readonly RetentionSelector[], decorations: Decorations) =>
     selectors.map(({ pattern, excludes, untagged }) => ({
       kind: "doublestar",
       decoration: decorations[excludes ? 1 : 0],

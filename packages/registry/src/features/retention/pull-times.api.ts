@@ -14,8 +14,8 @@ import {
   resolveRepository,
 } from "../artifacts/path-params.api.ts";
 import type { Connect } from "../registries/connection.ts";
-import { atLatest } from "./candidate-times.ts";
 import { type CandidatePage, listCandidates } from "./candidates.store.ts";
+import { atLatest } from "./latest-times.ts";
 import { createReplicaPulls } from "./replica-pulls.ts";
 
 interface Deps {

@@ -8,22 +8,16 @@ import type { Digest, RepositoryName } from "@sampan/oci/model";
 import type { Cause } from "../../core/cause.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { markNow } from "../gc/mark-phase.store.ts";
+import type { PullLoss } from "../pulls/tables.store.ts";
+import type { Rule } from "../system-policy/rules.core.ts";
 import { hasTrash } from "../trash/entries/capture.store.ts";
+import type { Candidate } from "./candidate.core.ts";
 import { youthOf } from "./candidate-times.ts";
-import {
-  type Candidate,
-  dependsOnPulls,
-  type Item,
-  lossEndsMs,
-  type PullLoss,
-  rulesFor,
-  selectorOf,
-} from "./evaluation.core.ts";
+import { dependsOnPulls, type Item, lossEndsMs, rulesFor, selectorOf } from "./evaluation.core.ts";
 import { userOf } from "./freed-bytes.store.ts";
 import type { PackedManifests } from "./packed-manifests.core.ts";
 import { PackedPages } from "./packed-pages.core.ts";
 import { type Evaluator, evaluatePart, type Part, readsTogether } from "./part.ts";
-import type { Rule } from "./policy.core.ts";
 import type { RunParameters } from "./records.store.ts";
 import {
   planRemovals,

@@ -10,8 +10,9 @@ import { labelsOfArtifacts } from "../labels/artifact-labels.store.ts";
 import { findLabelsNamed } from "../labels/labels.store.ts";
 import { manifestLabels } from "../labels/tables.store.ts";
 import { findProjectById } from "../projects/projects.store.ts";
-import type { Candidate } from "./evaluation.core.ts";
-import { labelNamesOf, type Policy, type Rule } from "./policy.core.ts";
+import type { Rule } from "../system-policy/rules.core.ts";
+import type { Candidate } from "./candidate.core.ts";
+import { labelNamesOf, type Policy } from "./policy.core.ts";
 import { findPolicy } from "./records.store.ts";
 
 /** Returns the rules with their labels bound. A name stays bound for as long as an enabled rule has it. */

@@ -7,7 +7,8 @@ import { selectorsOf } from "../immutability/immutability.core.ts";
 import { listImmutableRules } from "../immutability/immutable-tags.store.ts";
 import { findProjectById } from "../projects/projects.store.ts";
 import { storesNothing } from "../routing/virtual.core.ts";
-import type { Policy, Rule } from "./policy.core.ts";
+import type { Rule } from "../system-policy/rules.core.ts";
+import type { Policy } from "./policy.core.ts";
 import { findPolicy } from "./records.store.ts";
 
 interface Change {

@@ -10,13 +10,12 @@ import {
   retentionRulesMax,
   retentionTemplates,
 } from "../../schema/index.ts";
+import type { RetentionSelector, Rule } from "../system-policy/rules.core.ts";
 import {
   type Decorations,
   hasOwnFields,
   ownFieldsOf,
-  type Rule,
   repositoryDecorations,
-  type Selector,
   tagDecorations,
 } from "./policy.core.ts";
 
@@ -152,8 +151,11 @@ function parseAmount(template: RetentionTemplate, given: unknown): Result<number
   return err(`params.${template} must be a whole number from 0 to ${amountsMax[unit]}`);
 }
 
-function parseSelectors(given: ApiSelectors, decorations: Decorations): Result<Selector[], string> {
-  const selectors: Selector[] = [];
+function parseSelectors(
+  given: ApiSelectors,
+  decorations: Decorations,
+): Result<RetentionSelector[], string> {
+  const selectors: RetentionSelector[] = [];
   for (const { kind, decoration, pattern, extras } of given ?? []) {
     if ((kind || "doublestar") !== "doublestar") return err("kind must be doublestar");
     if (!decorations.includes(decoration ?? "")) {

@@ -2,20 +2,9 @@
 // looks like one that is idle or gone for good, so what was in use when it fell silent stays, for a
 // limited time.
 
-import type { Rule } from "./policy.core.ts";
+import { cacheTimeStepMs, isSilent, type KnownCache } from "../pulls/known-cache.core.ts";
+import type { Rule } from "../system-policy/rules.core.ts";
 
-export interface KnownCache {
-  readonly description: string;
-  /** Its last known pull from the repository. */
-  readonly pulledMs: number;
-  /** Its last known pull from any repository. */
-  readonly lastSeenMs: number;
-}
-
-/** The stored times of a cache may be earlier than the true ones by this much. */
-export const cacheTimeStepMs = 60_000;
-/** A cache in constant use reports every five minutes. */
-const silentAfterMs = 15 * 60_000;
 const dayMs = 24 * 3_600_000;
 /** A cache counts as gone if its silence outlasts a rule's window by this time. */
 const goneAfterMs = 30 * dayMs;
@@ -25,10 +14,6 @@ const offlineMs = 7 * dayMs;
 /** A rule that counts artifacts has no window of its own, so it takes one day. */
 function windowMsOf({ template, amount }: Rule): number {
   return template === "nDaysSinceLastPull" ? amount * dayMs : dayMs;
-}
-
-export function isSilent({ lastSeenMs }: Pick<KnownCache, "lastSeenMs">, nowMs: number): boolean {
-  return nowMs - lastSeenMs > silentAfterMs;
 }
 
 export interface SilentCache extends KnownCache {

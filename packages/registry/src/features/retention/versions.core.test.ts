@@ -7,8 +7,9 @@ import { fuzz } from "@sampan/oci/testing/fuzz";
 import { selects } from "../../core/selector.ts";
 import { value } from "../../meta/testing/meta-world.ts";
 import { type ApiRetentionRule, withStoredVersions } from "../../schema/index.ts";
+import type { RetentionSelector, Rule } from "../system-policy/rules.core.ts";
 import { type Item, itemsOf, Ranking, selectorOf } from "./evaluation.core.ts";
-import { apiRules, type Rule, type Selector } from "./policy.core.ts";
+import { apiRules } from "./policy.core.ts";
 import { parseRules } from "./rules.api.ts";
 import { ruleOf } from "./testing/retention-world.ts";
 import { highestOf, versionBy } from "./versions.core.ts";
@@ -93,7 +94,7 @@ const released = {
     const rank = number.split(".").reduce((sum, each) => sum * 1_000 + Number(each), 0);
     return [{ rank, isRelease: suffix === undefined }];
   },
-  passes({ pattern, excludes }: Selector, tag: string): boolean {
+  passes({ pattern, excludes }: RetentionSelector, tag: string): boolean {
     const [version] = released.versionOf(tag);
     const matches = {
       "**": true,

@@ -10,7 +10,7 @@ import {
   withoutVariant,
 } from "../../core/loose-version.ts";
 import { type Matcher, versionOf } from "../../core/selector.ts";
-import type { Rule, Selector } from "./policy.core.ts";
+import type { RetentionSelector, Rule } from "../system-policy/rules.core.ts";
 
 /** Returns null if the rule cannot rank the tag. */
 export function versionBy({ looseVersions }: Rule, tag: string): TagVersion | null {
@@ -22,7 +22,7 @@ export function versionBy({ looseVersions }: Rule, tag: string): TagVersion | nu
 }
 
 /** Adapts the test of a range selector, with its exclusion applied, to the rule's reading. */
-export function rangeTestOf(rule: Rule, { excludes }: Selector, test: Matcher): Matcher {
+export function rangeTestOf(rule: Rule, { excludes }: RetentionSelector, test: Matcher): Matcher {
   const loose: Matcher = (tag) => test(asSemver(tag));
   if (rule.template !== "latestVersionK" || excludes) return rule.looseVersions ? loose : test;
   // A strict rule cannot rank `1.0`, so selecting it retains it and displaces nothing.

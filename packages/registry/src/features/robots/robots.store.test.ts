@@ -12,8 +12,9 @@ import {
   value,
   withMeta,
 } from "../../meta/testing/meta-world.ts";
+import { createProject } from "../projects/project-creation.store.ts";
 import { deleteProject } from "../projects/project-removal.store.ts";
-import { createProject, type Project } from "../projects/projects.store.ts";
+import type { Project } from "../projects/projects.store.ts";
 import {
   changeRobot,
   createRobot,

@@ -6,8 +6,8 @@ import { actorOf } from "../../auth/auth.ts";
 import { failed } from "../../management/failure.ts";
 import { type Context, type ListReply, read, reply, route } from "../../management/route.ts";
 import { type ApiUserRobot, arrayOf, userRobotSchema } from "../../schema/index.ts";
-import { disableKeptRobot, scanKeptRobots } from "../trash/projects/robots.store.ts";
 import { userParams } from "../users/users.api.ts";
+import { disableKeptRobot, scanKeptRobots } from "./kept-robots.store.ts";
 import { robotFailed } from "./robots.api.ts";
 import { changeRobot, nameInSystem, type Robot, scanRobots } from "./robots.store.ts";
 

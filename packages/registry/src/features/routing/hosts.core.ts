@@ -1,7 +1,6 @@
 // The registry hosts that mirrors answer for.
 
 import { isRegistryHost } from "@sampan/oci/model";
-import { addressOf, type RegistryType } from "../registries/registry-type.core.ts";
 
 export const dockerHub = "docker.io";
 
@@ -20,15 +19,4 @@ export function parseMirrorHost(text: string): string | null {
 /** Parses the setting `host_aliases`. An invalid entry becomes null. */
 export function parseHostAliases(text: string): (string | null)[] {
   return (text.match(/[^\s,]+/g) ?? []).map(parseMirrorHost);
-}
-
-/**
- * Returns the host that requests to an endpoint name in `ns`: the mirrored one, unless it is the
- * endpoint's.
- */
-export function namespaceFor(
-  mirrorHost: string | undefined,
-  endpoint: { readonly type: RegistryType; readonly url: string },
-): string | undefined {
-  return mirrorHost === parseMirrorHost(addressOf(endpoint).host) ? undefined : mirrorHost;
 }

@@ -6,9 +6,10 @@ import { parseRepositoryName, type RepositoryName } from "@sampan/oci/model";
 import { findRepository } from "../../content/repositories/repositories.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { Project } from "../projects/projects.store.ts";
+import { namespaceFor } from "../proxy-cache/names.core.ts";
 import { createConnect } from "../registries/connection.ts";
 import { findRemoteRegistry } from "../registries/remote-registries.store.ts";
-import { dockerHub, namespaceFor } from "./hosts.core.ts";
+import { dockerHub } from "./hosts.core.ts";
 
 /**
  * Whether the mirror would serve the name, or the cause of a failure. The cause is only an error code,

@@ -2,8 +2,8 @@
 
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { initialise } from "../../index.ts";
 import { doneMigrations } from "../../migrations/migration.store.ts";
-import { initialise } from "../../registry.ts";
 import { adminLogin } from "../proxy-cache/testing/proxy-world.ts";
 import { mirroredNames } from "./names.store.ts";
 import {

@@ -3,10 +3,10 @@
 import type { Snapshot, Transaction } from "@sampan/kv/txn";
 import type { ProjectName } from "../../core/project-name.ts";
 import { scanRows } from "../../meta/table-scans.ts";
+import { allProjects } from "../projects/projects.store.ts";
 import { projectIds, projectRecords } from "../projects/tables.store.ts";
 import { findLocalName, localNamesOf, setLocalName } from "./local-names.store.ts";
 import { isReserved, nameReservations, reserveMember, reserveName } from "./names.store.ts";
-import { allProjects } from "./sources.store.ts";
 
 export const reservationKinds = ["deleted", "members", "local", "routed"] as const;
 const localKinds = { local: "ordinary", routed: "routed" } as const;

@@ -13,13 +13,13 @@ import { runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { scanRows } from "../../meta/table-scans.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
-import { findProject, type Project } from "../projects/projects.store.ts";
+import { allProjects, findProject, type Project } from "../projects/projects.store.ts";
 import { parseRepositoryFilter } from "../proxy-cache/repository-filter.ts";
 import { dockerHub } from "./hosts.core.ts";
 import { namespaceOf } from "./local-names.store.ts";
 import { hubAnswers, mirrors } from "./names.store.ts";
 import { isOverridden } from "./overrides.store.ts";
-import { allProjects, hasSharedName, mayConflict, repositoriesOf } from "./sources.store.ts";
+import { hasSharedName, mayConflict, repositoriesOf } from "./sources.store.ts";
 
 export interface Deps {
   readonly env: Env;

@@ -6,7 +6,7 @@ import { parseRepositoryName, type RepositoryName } from "@sampan/oci/model";
 import { filteredNames, findRepository } from "../../content/repositories/repositories.ts";
 import { type ProjectName, projectOf } from "../../core/project-name.ts";
 import { allRepositories } from "../../core/repository-limit.ts";
-import { findProjectById, listProjects, type Project } from "../projects/projects.store.ts";
+import { findProjectById, type Project } from "../projects/projects.store.ts";
 import { projectRecords } from "../projects/tables.store.ts";
 import { proxyNamesOf } from "../proxy-cache/names.core.ts";
 import { addressOf } from "../registries/registry-type.core.ts";
@@ -22,8 +22,6 @@ import {
   nameReservations,
 } from "./names.store.ts";
 import { isOverridden } from "./overrides.store.ts";
-
-const listedTogether = 1_000;
 
 /**
  * Returns the repository in the mirror of `host`, or null if the host has none or the name is local. A
@@ -95,15 +93,6 @@ export async function findServedHosts(reader: Reader, project: Project): Promise
     if (host !== null) hosts.add(host);
   }
   return hosts;
-}
-
-export async function* allProjects(reader: Reader): AsyncGenerator<Project> {
-  for (let after: string | null = null; ;) {
-    const { projects, more } = await listProjects(reader, { after, limit: listedTogether });
-    yield* projects;
-    if (!more) return;
-    after = projects.at(-1)?.name ?? null;
-  }
 }
 
 export function repositoriesOf(

@@ -10,11 +10,11 @@ import { runTransaction } from "../../meta/outcome.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import { snapshotPerRead, withSnapshot } from "../../meta/snapshot.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
+import { allProjects } from "../projects/projects.store.ts";
 import { projectRecords } from "../projects/tables.store.ts";
 import { findLocalName, localNamesOf, setLocalName } from "./local-names.store.ts";
 import { hasMirrorHosts, nameReservations, unreserveName, unusedSince } from "./names.store.ts";
 import { isOverridden, overrides } from "./overrides.store.ts";
-import { allProjects } from "./sources.store.ts";
 
 /** Longer than a recycle bin can keep a deletion. */
 const keptMs = 400 * 24 * 3_600_000;

@@ -5,6 +5,11 @@
 import { type Env, errorMessage, IoError, ok } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
+import {
+  type Documents,
+  type ImageRecord,
+  sbomTypes,
+} from "../../content/assessments/sbom-types.core.ts";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { statManifest } from "../../content/manifests/manifests.ts";
 import { listReferrers } from "../../content/manifests/referrers.ts";
@@ -18,7 +23,7 @@ import type { Scans } from "../scanning/scan-services.ts";
 import { emitScanFinished } from "../scanning/scans/finished-event.store.ts";
 import { buildAccessory, sbomCreator } from "./accessory.ts";
 import { type AccessoryDeps, pushSbom, sbomActor } from "./accessory-push.ts";
-import { type Documents, type ImageRecord, sbomJobName, sbomTypes } from "./sbom.core.ts";
+import { sbomJobName } from "./sbom.core.ts";
 import { sbomRecords } from "./sbom-records.store.ts";
 
 export interface GenerateDeps extends AccessoryDeps {

@@ -1,7 +1,7 @@
 // Software bills of materials in SPDX and CycloneDX, stored as accessories of their images.
 
 import type { Env } from "@sampan/env";
-import type { Feature } from "../../management/feature.ts";
+import type { ContentFeature } from "../../content/feature.ts";
 import { withDeps } from "../../management/route.ts";
 import { createArtifactContent } from "../artifacts/artifact-content.ts";
 import { createSbomJob, type GenerateDeps } from "./generate.job.ts";
@@ -15,7 +15,7 @@ export function createSbomFeature(
   env: Env,
   deps: GenerateDeps & SbomRequestDeps,
   options: { readonly version: string },
-): Feature {
+): ContentFeature {
   return {
     routes: withDeps(createArtifactContent(env, deps), sbomRoutes),
     jobKinds: [createSbomJob(env, deps, options)],

@@ -5,6 +5,7 @@ import { type Env, err, ok } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import { ScanError } from "@sampan/scanner/model";
+import type { ImageRecord } from "../../content/assessments/sbom-types.core.ts";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { manifestLinks } from "../../content/manifests/manifest-records.ts";
 import { projectOf } from "../../core/project-name.ts";
@@ -18,7 +19,7 @@ import { isInProgress } from "../scanning/scan.core.ts";
 import type { Reports, SbomScans, ScanRefusal } from "../scanning/scan-services.ts";
 import { emitScanFinished } from "../scanning/scans/finished-event.store.ts";
 import { isOnFor } from "../system-policy/policy.store.ts";
-import { type ImageRecord, sbomJobName } from "./sbom.core.ts";
+import { sbomJobName } from "./sbom.core.ts";
 import { sbomRecords } from "./sbom-records.store.ts";
 import { findImageRecords, readImageRecords } from "./sbom-status.ts";
 

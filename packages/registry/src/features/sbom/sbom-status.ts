@@ -2,11 +2,16 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
+import type {
+  Generation,
+  ImageRecord,
+  SbomRecord,
+} from "../../content/assessments/sbom-types.core.ts";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { manifestLinks } from "../../content/manifests/manifest-records.ts";
 import { jobTasks } from "../../jobs/records.store.ts";
 import { isInProgress } from "../scanning/scan.core.ts";
-import { combine, type Generation, type ImageRecord, type SbomRecord } from "./sbom.core.ts";
+import { combine } from "./sbom.core.ts";
 import { sbomRecords } from "./sbom-records.store.ts";
 
 /** Returns the current records of an image, or of the images of an index. */

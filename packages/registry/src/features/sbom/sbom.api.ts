@@ -1,16 +1,17 @@
 // Returns SBOM documents, by the image that they describe or by their own accessory.
 
 import type { Reader } from "@sampan/kv/txn";
-import { type Digest, isForeignLayer } from "@sampan/oci/model";
+import type { Digest } from "@sampan/oci/model";
+import { sbomTypes } from "../../content/assessments/sbom-types.core.ts";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
-import { findListedManifest, type ListedManifest } from "../../content/manifests/manifests.ts";
+import { findListedManifest } from "../../content/manifests/manifests.ts";
 import { listReferrers } from "../../content/manifests/referrers.ts";
 import { failed } from "../../management/failure.ts";
-import { type ApiReply, type ApiRequest, read, reply, route } from "../../management/route.ts";
+import { read, route } from "../../management/route.ts";
 import { type SbomFormat, sbomFormats } from "../../schema/index.ts";
+import { sbomAddition } from "../artifacts/additions/additions.api.ts";
 import type { ArtifactContent } from "../artifacts/artifact-content.store.ts";
 import { artifactAt, artifactParams, artifactPath } from "../artifacts/path-params.api.ts";
-import { sbomBytesMax, sbomTypes } from "./sbom.core.ts";
 import { sbomRecords } from "./sbom-records.store.ts";
 
 const sbomQuery = {
@@ -66,26 +67,4 @@ async function findAccessory(
     { artifactType: sbomTypes[format].artifactType, after: null, limit: candidatesMax },
   );
   return referrers[0]?.digest ?? null;
-}
-
-/** Returns the document of an SBOM accessory, which is its only layer. */
-export async function sbomAddition(
-  reader: Reader,
-  content: ArtifactContent,
-  accessory: ListedManifest,
-  request: Pick<ApiRequest, "reserve">,
-): Promise<ApiReply<Buffer>> {
-  const layer = await content.manifest(reader, accessory, (manifest) =>
-    manifest.type === "image" && manifest.layers.length === 1 ? (manifest.layers[0] ?? null) : null,
-  );
-  if (layer !== null && layer.size > sbomBytesMax) {
-    const message = `the SBOM exceeds ${sbomBytesMax} bytes; pull ${accessory.digest} instead`;
-    return failed("bad-request", message);
-  }
-  request.reserve(layer?.size ?? 0);
-  // A push may name any digest as a foreign layer, also that of another project's blob.
-  const isOwn = layer !== null && !isForeignLayer(layer.mediaType);
-  const bytes = isOwn ? await content.blob(reader, layer) : null;
-  if (bytes !== null) return reply(200, Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length));
-  return failed("not-found", "cannot read the SBOM: the content is missing or damaged");
 }

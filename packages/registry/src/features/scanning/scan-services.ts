@@ -6,12 +6,17 @@ import type { Reader, Store } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import type { Coverage } from "@sampan/scanner/coverage";
 import type { Inventory } from "@sampan/scanner/model";
+import type {
+  ReportedFinding,
+  Scan,
+  ScannerInfo,
+  ScanResult,
+} from "../../content/assessments/scan-types.core.ts";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import type { JobContext } from "../../jobs/job-kind.ts";
 import type { Trigger } from "../../jobs/records.store.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
-import type { ReportedFinding, Scan, ScannerInfo, ScanResult } from "./scan.core.ts";
 
 export interface Report extends Coverage {
   /** In no particular order. The objects are shared with a cache. */

@@ -1,66 +1,19 @@
-// The types of scan records and reports, and the rules that summarize them. Records are stored as
-// JSON, so their property names are stored names.
+// The rules that summarize the findings of a scan, and that decide what is scanned.
 
-import type { Digest, Manifest } from "@sampan/oci/model";
+import type { Manifest } from "@sampan/oci/model";
 import { mediaTypes } from "@sampan/oci/model";
 import type { Gap } from "@sampan/scanner/coverage";
-import type { Finding, InstalledPackage, Severity } from "@sampan/scanner/model";
+import type { Severity } from "@sampan/scanner/model";
 import { severities } from "@sampan/scanner/model";
-import { gapsOf, reasonsAt, type StoredGaps, storeGaps } from "./coverage/gaps.core.ts";
-
-/** Harbor's job statuses. */
-export type ScanStatus = "Pending" | "Running" | "Success" | "Error" | "Stopped";
-
-export interface ScannerInfo {
-  readonly name: string;
-  readonly vendor: string;
-  readonly version: string;
-}
-
-/** A finding of any scanner. An external one reports only a package's name and version. */
-export interface ReportedFinding extends Omit<Finding, "package"> {
-  readonly package: Pick<InstalledPackage, "name" | "version"> & Partial<InstalledPackage>;
-}
+import type {
+  ReportedFinding,
+  ScanStatus,
+  ScanSummary,
+} from "../../content/assessments/scan-types.core.ts";
+import { gapsOf, reasonsAt, storeGaps } from "./coverage/gaps.core.ts";
 
 /** A small layer can list 100,000 packages that each have thousands of advisories. */
 export const findingsMax = 200_000;
-
-/** An image with an open gap must not be shown as clean. */
-export interface ScanSummary extends StoredGaps {
-  readonly total: number;
-  /** The number of findings that have a fixed version. */
-  readonly fixable: number;
-  /** The number of findings by severity. A severity without findings is absent. */
-  readonly counts: Readonly<Partial<Record<Severity, number>>>;
-}
-
-/** The outcome of a successful scan. A re-match rewrites it. */
-export interface ScanResult {
-  readonly scanner: ScannerInfo;
-  readonly summary: ScanSummary;
-  /** The feed revision at which the summary was computed, or null for an external scanner. */
-  readonly feedRevision: number | null;
-  /** When the summary was computed, in ms since the epoch. */
-  readonly generatedMs: number;
-}
-
-/** The scan state of an image, or of an index as the aggregate of its images. */
-export interface Scan {
-  /** Identifies the latest scan request. */
-  readonly reportId: string;
-  readonly status: ScanStatus;
-  /** The error message if the status is `Error`, and otherwise empty. */
-  readonly message: string;
-  readonly startMs: number;
-  readonly endMs: number | null;
-  /**
-   * The last successful scan, or null if there was none. It remains while the image is scanned
-   * again, and if that scan fails. An index has a result only if all of its images have one.
-   */
-  readonly result: ScanResult | null;
-  /** The runnable images of an index, or null for an image. */
-  readonly children: readonly Digest[] | null;
-}
 
 export function isInProgress(status: ScanStatus): boolean {
   return status === "Pending" || status === "Running";

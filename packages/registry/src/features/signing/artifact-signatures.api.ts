@@ -2,11 +2,11 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
+import type { CheckedSignature } from "../../content/assessments/verdict-types.core.ts";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import type { ApiArtifactSignature } from "../../schema/index.ts";
 import { indexesOf } from "../vulnerability-policy/exemptions.ts";
 import { readEffectiveSigners } from "./signers.store.ts";
-import type { CheckedSignature } from "./verdict.core.ts";
 import type { Verdicts } from "./verdicts.ts";
 
 /** The signatures of further indexes that list an image are left out. */

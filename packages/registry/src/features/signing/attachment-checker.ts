@@ -8,14 +8,18 @@ import type { Reader } from "@sampan/kv/txn";
 import type { Descriptor, ImageManifest, Manifest } from "@sampan/oci/model";
 import type { Verdict } from "@sampan/trust/model";
 import { isBundleType, signatureFormatOf, verifySignatureManifest } from "@sampan/trust/verify";
+import {
+  type Attachment,
+  type CheckedSignature,
+  unverified,
+} from "../../content/assessments/verdict-types.core.ts";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { findListedManifest } from "../../content/manifests/manifests.ts";
 import { cacheLimit } from "../../meta/cache-limit.ts";
 import type { ArtifactContent } from "../artifacts/artifact-content.store.ts";
 import { clip } from "../vulnerability-policy/policy.core.ts";
 import type { EffectiveSigners } from "./signers.store.ts";
-import type { Attachment, CheckedSignature } from "./verdict.core.ts";
-import { isFresh, rejectionMs, selectSignatures, unverified } from "./verdict.core.ts";
+import { isFresh, rejectionMs, selectSignatures } from "./verdict.core.ts";
 
 export interface CheckRequest {
   readonly reader: Reader;

@@ -9,13 +9,14 @@ import { npmLayer } from "@sampan/scanner/testing";
 import type { TestKey, TestSignature, TestSignatureOptions } from "@sampan/trust/testing";
 import { buildCosignSignature, buildNotationSignature, createTestKey } from "@sampan/trust/testing";
 import { revalidateMs } from "../../auth/verification/credential-cache.ts";
+import { storedVerdicts } from "../../content/assessments/verdict-records.store.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { waitFor } from "../scanning/testing/scan-world.ts";
 import { damageAndRepair } from "../storage/testing/repairing.ts";
 import { type GateWorld, gateTest } from "../vulnerability-policy/testing/gate-world.ts";
 import { readSignersRevision, signerLists } from "./signers.store.ts";
-import { putVerdict, storedVerdicts } from "./verdicts.store.ts";
+import { putVerdict } from "./verdicts.store.ts";
 
 const repository = "team/app" as RepositoryName;
 const imageOf = (name: string) => buildImage([npmLayer(name, "1.0.0")]);

@@ -2,7 +2,7 @@
 
 import type { Env } from "@sampan/env";
 import { bindChecks } from "@sampan/env/health";
-import type { Feature } from "../../management/feature.ts";
+import type { ContentFeature } from "../../content/feature.ts";
 import { withMinimum } from "../system-policy/pull-checks.ts";
 import { createSignatureCheck, type SignatureCheckDeps } from "./pull-check.ts";
 import { signerRoutes } from "./signers.api.ts";
@@ -11,7 +11,7 @@ import { createVerdictConsumer, createVerdictRefresher } from "./verdict-updates
 
 export { createVerdicts } from "./verdicts.ts";
 
-export function createSigningFeature(env: Env, deps: SignatureCheckDeps): Feature {
+export function createSigningFeature(env: Env, deps: SignatureCheckDeps): ContentFeature {
   return {
     routes: signerRoutes,
     pullChecks: withMinimum(createSignatureCheck(env, deps)),

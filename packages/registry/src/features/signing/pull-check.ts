@@ -8,6 +8,11 @@ import type { Digest } from "@sampan/oci/model";
 import type { SignatureFormat } from "@sampan/trust/model";
 import type { Pull, PullCheck } from "../../auth/permissions/pull-check.ts";
 import type { BlobStore } from "../../blobs/blobs.ts";
+import { storedVerdicts } from "../../content/assessments/verdict-records.store.ts";
+import type {
+  CheckedSignature,
+  ImageVerdict,
+} from "../../content/assessments/verdict-types.core.ts";
 import { type ManifestOf, manifestLinks } from "../../content/manifests/manifest-records.ts";
 import { findListedManifest } from "../../content/manifests/manifests.ts";
 import { selects } from "../../core/doublestar.ts";
@@ -18,9 +23,8 @@ import { createArtifactContent } from "../artifacts/artifact-content.ts";
 import type { Project } from "../projects/projects.store.ts";
 import { indexesOf } from "../vulnerability-policy/exemptions.ts";
 import { type EffectiveSigners, readEffectiveSigners } from "./signers.store.ts";
-import type { CheckedSignature, ImageVerdict } from "./verdict.core.ts";
 import { explainDenial, isAccepted } from "./verdict.core.ts";
-import { isAttached, storedVerdicts } from "./verdicts.store.ts";
+import { isAttached } from "./verdicts.store.ts";
 import type { Verdicts } from "./verdicts.ts";
 
 export interface SignatureCheckDeps {

@@ -5,7 +5,7 @@ import type { Reader, Store } from "@sampan/kv/txn";
 import type { SignatureFormat } from "@sampan/trust/model";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { isEnforced } from "../../schema/system-policy.ts";
-import { allProjects } from "../routing/sources.store.ts";
+import { allProjects } from "../projects/projects.store.ts";
 import { readMinimums } from "../system-policy/policy.store.ts";
 import { readTrustedFormats } from "./signers.store.ts";
 

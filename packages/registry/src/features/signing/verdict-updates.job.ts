@@ -4,6 +4,7 @@
 import { type Env, ok } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
+import type { Attachment } from "../../content/assessments/verdict-types.core.ts";
 import { manifestOutlines } from "../../content/manifests/content-records.ts";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { projectOf } from "../../core/project-name.ts";
@@ -15,7 +16,6 @@ import { withSnapshot } from "../../meta/snapshot.ts";
 import { isSignatureTag } from "../artifacts/accessories/accessories.store.ts";
 import { findProject } from "../projects/projects.store.ts";
 import { type EffectiveSigners, readEffectiveSigners } from "./signers.store.ts";
-import type { Attachment } from "./verdict.core.ts";
 import { firstRefresh, imagesToRefresh, refreshes } from "./verdicts.store.ts";
 import type { Verdicts } from "./verdicts.ts";
 

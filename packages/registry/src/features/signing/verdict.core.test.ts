@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { computeDigest } from "@sampan/oci/model";
 import type { Rejection } from "@sampan/trust/model";
-import type { CheckedSignature } from "./verdict.core.ts";
+import type { CheckedSignature } from "../../content/assessments/verdict-types.core.ts";
 import { explainDenial, isAccepted, selectSignatures } from "./verdict.core.ts";
 
 function signatureOf(verdict: CheckedSignature["verdict"]): CheckedSignature {

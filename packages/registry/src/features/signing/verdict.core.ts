@@ -1,42 +1,11 @@
-// The stored verdict of an image, and how the pull gate reads it. Property names are stored names.
+// Selects the signatures of an image's verdict, and explains the verdict to the pull gate.
 
 import { isDueAt } from "@sampan/env/deadlines";
-import type { Digest } from "@sampan/oci/model";
-import type { SignatureFormat, Verdict } from "@sampan/trust/model";
-
-/** A manifest that is attached to an image and may be a signature. */
-export interface Attachment {
-  readonly digest: Digest;
-  /** True if cosign's `.sig` tag attaches it, and false if it is a referrer. */
-  readonly isTagged: boolean;
-}
-
-/** The result for every signature while the project accepts any signature. */
-export const unverified = {
-  valid: false,
-  reason: "unverified",
-  message: "the project has no trusted signers, so the signature was not verified",
-} as const;
-
-export interface CheckedSignature extends Attachment {
-  readonly format: SignatureFormat;
-  /** A hash of the layer's descriptor. It identifies a signature when the `.sig` tag moves. */
-  readonly layer: string;
-  readonly verdict: Verdict | typeof unverified;
-}
-
-export interface ImageVerdict {
-  /** The revision of the signers that the signatures were verified against. */
-  readonly revision: string;
-  /** A hash of the attachments that the image had. */
-  readonly attachments: string;
-  /** At this time the signatures must be verified again. Null if the verdict never expires. */
-  readonly untilMs: number | null;
-  /** False if a limit on time or count left some attachments unchecked. */
-  readonly isComplete: boolean;
-  /** The result of `selectSignatures`. */
-  readonly signatures: readonly CheckedSignature[];
-}
+import type { SignatureFormat } from "@sampan/trust/model";
+import type {
+  CheckedSignature,
+  ImageVerdict,
+} from "../../content/assessments/verdict-types.core.ts";
 
 /** Returns true if the signature satisfies the gate, provided that it is still attached. */
 export function isAccepted({ verdict }: CheckedSignature, nowMs: number): boolean {

@@ -1,6 +1,8 @@
 // The stored verdicts of images, and the pending refreshes of them.
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
+import { storedVerdicts } from "../../content/assessments/verdict-records.store.ts";
+import type { Attachment, ImageVerdict } from "../../content/assessments/verdict-types.core.ts";
 import {
   type ManifestOf,
   manifestLinks,
@@ -8,24 +10,10 @@ import {
   tagRecords,
 } from "../../content/manifests/manifest-records.ts";
 import type { ProjectName } from "../../core/project-name.ts";
-import { byManifest, project, text } from "../../meta/key-formats.ts";
+import { project, text } from "../../meta/key-formats.ts";
 import { inProject } from "../../meta/keys.ts";
 import { json, table } from "../../meta/table.ts";
 import { signatureTag } from "../artifacts/accessories/accessories.store.ts";
-import type { Attachment, ImageVerdict } from "./verdict.core.ts";
-
-/** Only an image that has attachments has one. Without it, the signatures are verified again. */
-export const storedVerdicts = table({
-  prefix: ["signing", 16],
-  key: byManifest,
-  value: json<ImageVerdict>(),
-  name: "the signature verdict of",
-  repair: "delete",
-  // It deletes the key even if it is absent, so as to conflict with a concurrent `putVerdict`.
-  deletedWith: {
-    manifest: (transaction, image): void => storedVerdicts.delete(transaction, image),
-  },
-});
 
 /** Does nothing if the image has been deleted. */
 export async function putVerdict(

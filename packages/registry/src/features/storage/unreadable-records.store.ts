@@ -4,9 +4,10 @@ import { errorMessage } from "@sampan/env";
 import type { Entry, Key, Reader } from "@sampan/kv/txn";
 import { type Digest, parseDigest } from "@sampan/oci/model";
 import { pushTimeRows } from "../../content/manifests/list-rows.ts";
-import { type AnyTable, tableOf, tables } from "../../content/tables.ts";
+import { tableOf, tables } from "../../content/tables.ts";
 import { keyAfter, under } from "../../meta/keys.ts";
 import { empty } from "../../meta/table.ts";
+import type { AnyTable } from "../../meta/table-list.ts";
 import { findLostRows } from "../artifacts/list-index/repair.store.ts";
 import { nameOf, whyUnreadable } from "../damaged-records/records.store.ts";
 

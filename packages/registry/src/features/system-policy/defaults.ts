@@ -3,7 +3,8 @@
 import type { Store } from "@sampan/kv/txn";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { putFirstRules } from "../immutability/immutable-tags.store.ts";
-import { createProject, type OnCreated, type ProjectCreation } from "../projects/projects.store.ts";
+import { createProject, type ProjectCreation } from "../projects/project-creation.store.ts";
+import type { OnCreated } from "../projects/projects.store.ts";
 import { writePolicy } from "../retention/policies.ts";
 import { readSystemPolicy } from "./policy.store.ts";
 

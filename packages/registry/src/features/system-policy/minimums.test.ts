@@ -8,7 +8,7 @@ import type { ProjectName } from "../../core/project-name.ts";
 import { createOutbox } from "../../events/outbox.ts";
 import { repository } from "../../meta/testing/meta-world.ts";
 import { readImmutableTags } from "../immutability/immutable-tags.store.ts";
-import { addProject } from "../projects/projects.store.ts";
+import { addProject } from "../projects/project-creation.store.ts";
 import { ruleOf } from "../retention/testing/retention-world.ts";
 import { waitFor } from "../scanning/testing/scan-world.ts";
 import { type GateWorld, gateTest } from "../vulnerability-policy/testing/gate-world.ts";

@@ -22,7 +22,7 @@ import type {
 } from "../../schema/index.ts";
 import { systemPolicyNames, systemPolicySchema, withStoredVersions } from "../../schema/index.ts";
 import { initialPolicySettings, type PolicySetting } from "../../schema/project-settings.ts";
-import { type ImmutableRule, selectorsOf } from "../immutability/immutability.core.ts";
+import { selectorsOf } from "../immutability/immutability.core.ts";
 import { apiRule as apiImmutableRule, ruleOf } from "../immutability/immutable.api.ts";
 import { readMetadata } from "../projects/project-metadata.api.ts";
 import { findProject, type Project } from "../projects/projects.store.ts";
@@ -34,6 +34,7 @@ import {
   readSystemPolicy,
   type SystemPolicy,
 } from "./policy.store.ts";
+import type { ImmutableRule } from "./rules.core.ts";
 
 export const systemPolicyRoutes = systemPolicyNames.flatMap((name) => {
   const path = `/api/v2.0/system/policies/${name}` as const;

@@ -12,10 +12,9 @@ import {
   projectSetting,
 } from "../../schema/project-settings.ts";
 import { isEnforced, type SystemPolicyName } from "../../schema/system-policy.ts";
-import { allTagsRule, type ImmutableRule } from "../immutability/immutability.core.ts";
 import { findProject, type Project, type ProjectMetadata } from "../projects/projects.store.ts";
 import { strictestPolicy, strictestProjectPolicy } from "../projects/tables.store.ts";
-import type { Rule } from "../retention/policy.core.ts";
+import { allTagsRule, type ImmutableRule, type Rule } from "./rules.core.ts";
 
 export interface SystemPolicy {
   /** Only the settings that differ from `initialPolicySettings`. */

@@ -2,55 +2,20 @@
 // transaction. Every start reads the version and rejects a newer one.
 
 import type { Result } from "@sampan/env";
-import { assert, err, ok } from "@sampan/env";
+import { assert, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { ProjectName } from "../../core/project-name.ts";
 import { createOutbox } from "../../events/outbox.ts";
-import { formatRecord, newestFormat } from "../../meta/format.ts";
+import { checkFormat, type FormatFailure, formatRecord, newestFormat } from "../../meta/format.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
-import { versionMax } from "../../meta/record-bytes.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
 import { skipMigrations } from "../../migrations/list.store.ts";
-import { addProject } from "../projects/projects.store.ts";
+import { addProject } from "../projects/project-creation.store.ts";
 import { type TrashSettings, trashSettings } from "../trash/period/period.store.ts";
+import { adminId, adminName } from "../users/tables.store.ts";
 import { addUser, findUser } from "../users/users.store.ts";
 
-/**
- * The first byte of the format record during a restore (features/backup/restore.store.ts). Every
- * release refuses it as a newer format.
- */
-export const restoringFormat = 255;
-
-export const adminName = "admin";
-export const adminId = 1;
 const libraryName = "library" as ProjectName;
-
-export type FormatFailure = {
-  readonly code: "format-newer";
-  readonly found: number;
-  readonly known: number;
-  /** No release writes such a format, so a newer one would not help. */
-  readonly isDamaged?: true;
-};
-
-/**
- * Returns true if the store already holds a registry. Fails if this release cannot open its format.
- */
-export async function isInstalled(store: Store): Promise<Result<boolean, FormatFailure>> {
-  return withSnapshot(store, async (snapshot) => {
-    const value = await snapshot.get(formatRecord.key(null));
-    return value === null ? ok(false) : checkFormat(value);
-  });
-}
-
-function checkFormat(value: Uint8Array): Result<boolean, FormatFailure> {
-  const found = value[0] ?? 0;
-  if (found >= 1 && found <= newestFormat) return ok(true);
-  const failure = { code: "format-newer", found, known: newestFormat } as const;
-  const isDamaged = found === 0 || (found > versionMax && found !== restoringFormat);
-  return err(isDamaged ? { ...failure, isDamaged } : failure);
-}
 
 /**
  * Initializes the registry in an empty store; `nowMs` is wall clock time. Returns false if it

@@ -5,7 +5,7 @@ import type { RepositoryName } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
 import type { Identity } from "../../auth/auth.ts";
 import { isAdmin } from "../../auth/permissions/permissions.ts";
-import type { ReachableProject } from "../../auth/permissions/visible-projects.ts";
+import { type ReachableProject, seenProjects } from "../../auth/permissions/visible-projects.ts";
 import { countArtifacts } from "../../content/manifests/push-times.ts";
 import { pageRepositories, pageRepositoryNames } from "../../content/repositories/repositories.ts";
 import { type ProjectName, projectOf } from "../../core/project-name.ts";
@@ -15,7 +15,6 @@ import type { ApiSearch, ApiSearchRepository, ApiStatistic } from "../../schema/
 import { searchSchema, statisticSchema } from "../../schema/index.ts";
 import { listRoles } from "../members/roles.store.ts";
 import { apiProjects } from "../projects/project.api.ts";
-import { seenProjects } from "../projects/projects.api.ts";
 import type { Project } from "../projects/projects.store.ts";
 import type { StorageTotal } from "../storage/storage-total.api.ts";
 

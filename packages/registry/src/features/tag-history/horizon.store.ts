@@ -5,8 +5,8 @@ import type { Reader, Transaction } from "@sampan/kv/txn";
 import { readBatch } from "../../meta/batch.ts";
 import { u32 } from "../../meta/key-formats.ts";
 import { json, table } from "../../meta/table.ts";
+import { keptProjects } from "../projects/deleted-projects.store.ts";
 import { projectIds } from "../projects/tables.store.ts";
-import { keptProjects } from "../trash/projects/tables.store.ts";
 
 const allProjects = 0;
 

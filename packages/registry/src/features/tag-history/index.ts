@@ -1,21 +1,14 @@
-// The history of each tag, and rollbacks.
+// The history of each tag.
 
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { BlobStore } from "../../blobs/blobs.ts";
 import type { Feature } from "../../management/feature.ts";
-import { withDeps } from "../../management/route.ts";
-import { createArtifactContent } from "../artifacts/artifact-content.ts";
 import { createExpiryLoop } from "./expiry.job.ts";
 import { historyRoute } from "./history.api.ts";
-import { rollbackRoute } from "./rollback.api.ts";
 
-export function createTagHistoryFeature(
-  env: Env,
-  deps: { readonly store: Store; readonly blobs: BlobStore },
-): Feature {
+export function createTagHistoryFeature(env: Env, deps: { readonly store: Store }): Feature {
   return {
-    routes: [historyRoute, ...withDeps(createArtifactContent(env, deps), [rollbackRoute])],
+    routes: [historyRoute],
     loops: [createExpiryLoop(env, deps.store)],
   };
 }

@@ -229,3 +229,7 @@ export function entryKeys(entry: EntryIdentity | undefined, id: number): Key[] {
   const subjects = entry === undefined ? [] : subjectsOf(entry);
   return subjects.map((subject) => entryUsers.key({ subject: digestOfText(subject), id }));
 }
+
+export const adminName = "admin";
+
+export const adminId = 1;

@@ -35,7 +35,7 @@ import {
   userRequestSchema,
   userSchema,
 } from "../../schema/index.ts";
-import { adminId } from "../system/installation.store.ts";
+import { adminId } from "./tables.store.ts";
 import { externalProfileProblem, profileProblem, userNameProblem } from "./user-profile.core.ts";
 import { deleteUser } from "./user-removal.store.ts";
 import {

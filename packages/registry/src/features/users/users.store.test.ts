@@ -24,7 +24,7 @@ import {
 } from "../logins/access-tokens.store.ts";
 import { addMember, listMemberships } from "../members/members.store.ts";
 import { memberProjects } from "../members/tables.store.ts";
-import { createProject } from "../projects/projects.store.ts";
+import { createProject } from "../projects/project-creation.store.ts";
 import { saveExternalUser } from "./external-users.store.ts";
 import { userEmails, userIds } from "./tables.store.ts";
 import { deleteUser } from "./user-removal.store.ts";

@@ -10,7 +10,7 @@ import type { Table } from "../../meta/table.ts";
 import { ensureKey } from "../keys/open-keys.store.ts";
 import { readRing } from "../keys/rings.store.ts";
 import { openSecret, type Secret, sealWith } from "../keys/sealed-secrets.ts";
-import { keptSettings } from "../trash/projects/tables.store.ts";
+import { keptSettings } from "../projects/deleted-projects.store.ts";
 import { standInFor, webhookPolicies } from "./policies.store.ts";
 import type { Policy, Target, TargetFields } from "./policy.core.ts";
 import { webhookDeliveries } from "./queues.store.ts";
@@ -69,7 +69,7 @@ export function hideStoredAddresses({ key, value }: Entry, seal: Seal): Uint8Arr
     convert(webhookPolicies, inPolicy) ??
     convert(webhookDeliveries, (each) => ({ ...each, address: standInFor(each.address) })) ??
     convert(keptSettings, (kept) =>
-      kept.part === "webhook" ? { ...kept, value: inPolicy(kept.value) } : kept,
+      kept.part === "webhook" ? { ...kept, value: inPolicy(kept.value as Policy) } : kept,
     ) ??
     value
   );

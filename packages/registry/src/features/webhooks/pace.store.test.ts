@@ -7,7 +7,7 @@ import type { Transaction } from "@sampan/kv/txn";
 import type { ProjectName } from "../../core/project-name.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { type MetaWorld, nowMs, value, withMeta } from "../../meta/testing/meta-world.ts";
-import { createProject } from "../projects/projects.store.ts";
+import { createProject } from "../projects/project-creation.store.ts";
 import { type Attempt, attemptMsMax, waitMsMax } from "./delivery.core.ts";
 import { paceIdOf, paces } from "./pace.store.ts";
 import { findPolicy, savePolicy } from "./policies.store.ts";

@@ -5,11 +5,10 @@ import type { Reader, Transaction } from "@sampan/kv/txn";
 import { stuckMs } from "../../meta/health.ts";
 import { fields, rising, u32 } from "../../meta/key-formats.ts";
 import { nextNumber } from "../../meta/settings.ts";
-import { oneSnapshot } from "../../meta/snapshot.ts";
+import { millisecondsOf, oneSnapshot } from "../../meta/snapshot.ts";
 import { json, type Repair, table } from "../../meta/table.ts";
 import { findRow } from "../../meta/table-scans.ts";
 import type { WebhookEventType } from "../../schema/webhook.ts";
-import { millisecondsOf } from "../backup/origin.store.ts";
 import {
   backlogMax,
   burstMax,

@@ -11,7 +11,7 @@ import { type MetaWorld, nowMs, value, withMeta } from "../../meta/testing/meta-
 import { damageAndRepair } from "../../meta/testing/repair.ts";
 import { disablePolicies, listEnabledPolicies } from "../backup/restore-policies.ts";
 import { changeConfiguration } from "../configuration/configuration.store.ts";
-import { createProject } from "../projects/projects.store.ts";
+import { createProject } from "../projects/project-creation.store.ts";
 import { type Attempt, burstMax, historyMax, noProgress, waitMsMax } from "./delivery.core.ts";
 import { deletePolicy, findPolicy, savePolicy } from "./policies.store.ts";
 import { parsePolicy } from "./policy-request.api.ts";

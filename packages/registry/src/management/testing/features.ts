@@ -6,10 +6,11 @@ import { computeDigest, type Digest, type DigestAlgorithm } from "@sampan/oci/mo
 import type { BlobBody, BlobStore } from "../../blobs/blobs.ts";
 import { readBlobBody } from "../../blobs/whole-body.ts";
 import { createDistributionServices } from "../../distribution/create.ts";
+import { createSecurityArea } from "../../features/areas/security.ts";
 import { createBackupFeature } from "../../features/backup/index.ts";
 import { createConnect } from "../../features/registries/connection.ts";
-import { createReplicationFeature } from "../../features/replication/index.ts";
-import { createApiFeatures } from "../../registry.ts";
+import { LoopRunner } from "../../meta/loop-runner.ts";
+import { createFeatures } from "../../registry.ts";
 import type { Feature } from "../feature.ts";
 
 export const testOptions = {
@@ -24,7 +25,7 @@ async function hash(body: BlobBody, algorithm: DigestAlgorithm): Promise<Digest>
   return computeDigest(await readBlobBody(body), algorithm);
 }
 
-export function createTestFeatures(env: Env, store: Store, blobs: BlobStore): Feature[] {
+export function createTestFeatures(env: Env, store: Store, blobs: BlobStore): readonly Feature[] {
   // These services start no threads, so there is nothing to close.
   const { localRepository } = createDistributionServices(
     env,
@@ -33,8 +34,9 @@ export function createTestFeatures(env: Env, store: Store, blobs: BlobStore): Fe
   );
   const deps = { store, blobs, hash, localRepository };
   const connect = createConnect(env, deps);
-  const replication = createReplicationFeature(env, { ...deps, connect }, testOptions);
+  const security = createSecurityArea(env, deps, testOptions);
   const backup = createBackupFeature(env, { ...deps, version: testOptions.version });
   const flushPulls = async (): Promise<void> => {};
-  return createApiFeatures(env, { ...deps, connect, replication, backup, flushPulls }, testOptions);
+  const rest = { connect, security, earlier: [backup], flushPulls, runner: new LoopRunner(env) };
+  return createFeatures(env, { ...deps, ...rest }, testOptions).features;
 }

@@ -2,8 +2,7 @@
 
 import type { Store } from "@sampan/kv/txn";
 import type { BlobStore } from "../../blobs/blobs.ts";
-import * as tableFiles from "../../content/table-files.ts";
-import { tableOf } from "../../content/tables.ts";
+import { tableFiles, tableOf } from "../../content/tables.ts";
 import { readEntry } from "../../events/log.ts";
 import { eventTermRows, loggedEvents } from "../../events/tables.ts";
 import type { Line } from "../../features/journal/format.ts";
@@ -19,9 +18,9 @@ export type Census = ReadonlyMap<string, { readonly records: number; readonly by
 
 /** A kind is named after the export of its table. */
 const tableNames = new Map<unknown, string>(
-  Object.values<object>(tableFiles).flatMap((file) =>
-    Object.entries(file).map(([name, value]) => [value, name] as const),
-  ),
+  tableFiles
+    .flatMap((area) => Object.values<object>(area))
+    .flatMap((file) => Object.entries(file).map(([name, value]) => [value, name] as const)),
 );
 
 export async function takeCensus({

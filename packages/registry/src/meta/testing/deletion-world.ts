@@ -7,7 +7,7 @@ import { listWork } from "../../content/gc/work-queue.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { deleteCondemned } from "../../features/gc/delete-phase.store.ts";
 import { condemnUnneeded } from "../../features/gc/mark-phase.store.ts";
-import { createProject } from "../../features/projects/projects.store.ts";
+import { createProject } from "../../features/projects/project-creation.store.ts";
 import { setQuota } from "../../features/quotas/quotas.store.ts";
 import { brokenInvariants, listUsages } from "./invariants.ts";
 import type { MetaWorld, TestManifest } from "./meta-world.ts";

@@ -22,9 +22,8 @@ import {
   signatureTag,
 } from "../../features/artifacts/accessories/accessories.store.ts";
 import { publicProjects } from "../../features/projects/tables.store.ts";
-import { isInstalled } from "../../features/system/installation.store.ts";
 import { createUser } from "../../features/users/users.store.ts";
-import { formatRecord, formatVersion } from "../../meta/format.ts";
+import { formatRecord, formatVersion, isInstalled } from "../../meta/format.ts";
 import { runLoops } from "../../meta/loop-runner.ts";
 import { brokenInvariants, entriesOf } from "../../meta/testing/invariants.ts";
 import type { MetaWorld } from "../../meta/testing/meta-world.ts";

@@ -1,16 +1,25 @@
 // The accessories and layers of an artifact, and Harbor's additions: an image's build history, a Helm
 // chart's values, README and dependencies, an SBOM's document, and a model's card, licence and files.
 
-import type { Descriptor, Manifest } from "@sampan/oci/model";
+import type { Reader } from "@sampan/kv/txn";
+import { type Descriptor, isForeignLayer, type Manifest } from "@sampan/oci/model";
+import { sbomBytesMax } from "../../../content/assessments/sbom-types.core.ts";
+import type { ListedManifest } from "../../../content/manifests/manifests.ts";
 import { readModelFormats } from "../../../content/manifests/model-formats.ts";
 import { failed } from "../../../management/failure.ts";
 import { comparatorOf, matches, parseFilter } from "../../../management/filter.ts";
 import { type PageQuery, pagedReply, pageOf, pageQuery } from "../../../management/paging.ts";
-import type { ApiReply, ApiRequest, Context, ListReply } from "../../../management/route.ts";
-import { read, reply, route } from "../../../management/route.ts";
+import {
+  type ApiReply,
+  type ApiRequest,
+  type Context,
+  type ListReply,
+  read,
+  reply,
+  route,
+} from "../../../management/route.ts";
 import type { ApiAccessory, ApiLayer } from "../../../schema/index.ts";
 import { accessorySchema, arrayOf, layerSchema } from "../../../schema/index.ts";
-import { sbomAddition } from "../../sbom/sbom.api.ts";
 import { accessoriesOf } from "../accessories/accessories.store.ts";
 import { apiAccessory } from "../accessories/accessory.api.ts";
 import { additionsOf } from "../artifact.api.ts";
@@ -173,4 +182,26 @@ async function additionIn(
   }
   const headers = { "Content-Type": `${type}; charset=utf-8` };
   return { status: 200, headers, body: file };
+}
+
+/** Returns the document of an SBOM accessory, which is its only layer. */
+export async function sbomAddition(
+  reader: Reader,
+  content: ArtifactContent,
+  accessory: ListedManifest,
+  request: Pick<ApiRequest, "reserve">,
+): Promise<ApiReply<Buffer>> {
+  const layer = await content.manifest(reader, accessory, (manifest) =>
+    manifest.type === "image" && manifest.layers.length === 1 ? (manifest.layers[0] ?? null) : null,
+  );
+  if (layer !== null && layer.size > sbomBytesMax) {
+    const message = `the SBOM exceeds ${sbomBytesMax} bytes; pull ${accessory.digest} instead`;
+    return failed("bad-request", message);
+  }
+  request.reserve(layer?.size ?? 0);
+  // A push may name any digest as a foreign layer, also that of another project's blob.
+  const isOwn = layer !== null && !isForeignLayer(layer.mediaType);
+  const bytes = isOwn ? await content.blob(reader, layer) : null;
+  if (bytes !== null) return reply(200, Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length));
+  return failed("not-found", "cannot read the SBOM: the content is missing or damaged");
 }

@@ -15,7 +15,6 @@ import { commitFailed, failed, tagImmutable } from "../../../management/failure.
 import type { ApiReply, ApiRequest, Context } from "../../../management/route.ts";
 import { projectIn, read, route } from "../../../management/route.ts";
 import { describeExcess } from "../../quotas/quota.core.ts";
-import { denyRepositoryName } from "../../routing/refusals.api.ts";
 import type { RepositoryParams } from "../path-params.api.ts";
 import { artifactsPath, repositoryIn, repositoryParams } from "../path-params.api.ts";
 import type { CopyDeps } from "./artifact-copy.api.ts";
@@ -41,7 +40,17 @@ export const copyRoutes = [
   }),
 ];
 
-async function copy(context: Context, request: CopyRequest, deps: CopyDeps): Promise<ApiReply> {
+/** Returns a refusal if a new repository of this name would replace a mirrored one. Routing implements it. */
+export type DenyRepositoryName = (
+  context: Context,
+  name: RepositoryName,
+) => Promise<ApiReply | null>;
+
+async function copy(
+  context: Context,
+  request: CopyRequest,
+  deps: CopyDeps & { readonly denyRepositoryName: DenyRepositoryName },
+): Promise<ApiReply> {
   const to = repositoryIn(projectIn(request), request.params.repository);
   if (to === null) return failed("bad-request", "invalid target repository name");
   if (projectIn(request).registryId !== undefined) {
@@ -55,7 +64,7 @@ async function copy(context: Context, request: CopyRequest, deps: CopyDeps): Pro
   }
   const source = await sourceOf(context, request);
   if (!source.ok) return source.error;
-  const denied = await denyRepositoryName(context, to);
+  const denied = await deps.denyRepositoryName(context, to);
   if (denied !== null) return denied;
   const { from, digest, shown } = source.value;
   const by = { actor: actorOf(request.identity), nowMs: context.env.clock.now() };

@@ -40,7 +40,7 @@ import {
 import { createCollector } from "../../gc/collect.job.ts";
 import { deleteUntagged, estimateUntagged } from "../../gc/untagged.ts";
 import { createImmutableRule } from "../../immutability/immutable-tags.store.ts";
-import { createProject } from "../../projects/projects.store.ts";
+import { createProject } from "../../projects/project-creation.store.ts";
 import { deleteRepository } from "../../projects/repository-deletion.store.ts";
 import { accessoriesMax } from "../accessories/accessories.store.ts";
 import { deleteArtifact } from "./artifact-removal.store.ts";

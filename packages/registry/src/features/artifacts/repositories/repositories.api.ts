@@ -3,7 +3,7 @@
 import type { Snapshot } from "@sampan/kv/txn";
 import { actorOf, type Identity } from "../../../auth/auth.ts";
 import { isAdmin } from "../../../auth/permissions/permissions.ts";
-import type { ReachableProject } from "../../../auth/permissions/visible-projects.ts";
+import { type ReachableProject, seenProjects } from "../../../auth/permissions/visible-projects.ts";
 import { commitFailed, failed, tagImmutable } from "../../../management/failure.ts";
 import { jsonList, jsonTexts } from "../../../management/json-list.ts";
 import { listed } from "../../../management/listing.ts";
@@ -22,7 +22,6 @@ import { isoTime } from "../../../management/time.ts";
 import type { ApiPurged, ApiRepository } from "../../../schema/index.ts";
 import { arrayOf, repositorySchema, repositoryUpdateSchema } from "../../../schema/index.ts";
 import { purgedSchema } from "../../../schema/trash.ts";
-import { seenProjects } from "../../projects/projects.api.ts";
 import { startRepositoryDeletion } from "../../projects/repository-deletions.job.ts";
 import { pathOf } from "../../trash/entries/keys.store.ts";
 import {

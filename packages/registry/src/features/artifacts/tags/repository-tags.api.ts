@@ -22,8 +22,13 @@ import { sortedPage } from "../../../management/sorted-page.ts";
 import type { ApiArtifact, ApiRepositoryTag, ApiTag } from "../../../schema/index.ts";
 import { arrayOf, repositoryTagSchema } from "../../../schema/index.ts";
 import { readImmutableTags } from "../../immutability/immutable-tags.store.ts";
-import { reportTypeOf } from "../../scanning/reports/scan-overview.api.ts";
-import { type ArtifactOptions, artifactOptions, artifactsJson, tagIn } from "../artifact.api.ts";
+import {
+  type ArtifactOptions,
+  artifactOptions,
+  artifactsJson,
+  reportTypeOf,
+  tagIn,
+} from "../artifact.api.ts";
 import { onlyListed, visitLabels } from "../artifact-scan.store.ts";
 import type { ArtifactDeps } from "../artifacts.api.ts";
 import { pageTagsByIndex } from "../list-index/tag-pages.api.ts";

@@ -14,8 +14,9 @@ import { mediaTypes } from "@sampan/oci/model";
 import { buildImage, content } from "@sampan/oci/testing";
 import { basic } from "../../../auth/testing/auth-world.ts";
 import { createMemoryBlobs } from "../../../blobs/memory.ts";
+import { createHttpServer, initialise } from "../../../index.ts";
 import { answerFaults } from "../../../management/testing/answer-faults.ts";
-import { createHttpServer, createRegistry, initialise } from "../../../registry.ts";
+import { createRegistry } from "../../../registry.ts";
 import {
   type ApiPreheatExecution,
   decodePreheatSettings,

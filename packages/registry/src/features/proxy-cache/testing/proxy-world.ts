@@ -22,7 +22,8 @@ import {
 import { createFilesystemBlobs } from "../../../blobs/filesystem.ts";
 import { createMemoryBlobs } from "../../../blobs/memory.ts";
 import { createHttpClient } from "../../../distribution/testing/http-client.ts";
-import { createHttpServer, createRegistry, initialise } from "../../../registry.ts";
+import { createHttpServer, initialise } from "../../../index.ts";
+import { createRegistry } from "../../../registry.ts";
 
 const adminPassword = "correct-horse-1";
 export const adminLogin = `Basic ${btoa(`admin:${adminPassword}`)}`;

@@ -5,9 +5,9 @@ import { manifestLinks, tagRecords } from "../../../content/manifests/manifest-r
 import { repositoryRecords } from "../../../content/repositories/repositories.ts";
 import type { TableReads } from "../../../meta/table.ts";
 import { labelRecords, manifestLabels } from "../../labels/tables.store.ts";
+import { keptProjects } from "../../projects/deleted-projects.store.ts";
 import { projectRecords } from "../../projects/tables.store.ts";
 import { entriesByMember, listedEntries } from "../../trash/entries/records.store.ts";
-import { keptProjects } from "../../trash/projects/tables.store.ts";
 
 export type Inventory = Awaited<ReturnType<typeof readInventory>>;
 

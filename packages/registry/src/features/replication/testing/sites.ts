@@ -23,8 +23,9 @@ import type { OpenLocalRepository } from "../../../content/repositories/local-re
 import { createDistributionServices } from "../../../distribution/create.ts";
 import { outboxRows } from "../../../events/tables.ts";
 import { install } from "../../../features/system/installation.store.ts";
+import { createHttpServer, type HttpHandler } from "../../../index.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
-import { createHttpServer, createRegistry, type HttpHandler } from "../../../registry.ts";
+import { createRegistry } from "../../../registry.ts";
 import type { PolicyFields } from "../policies/policy.core.ts";
 import { referenceOf } from "../transfer/item.core.ts";
 import { changeQueues } from "../workers/changes.store.ts";

@@ -21,7 +21,6 @@ import type { RegistryConnection } from "../../registries/client.ts";
 import type { Connect } from "../../registries/connection.ts";
 import { sharedProject } from "../../routing/local-names.store.ts";
 import { whyNameIsMirrored } from "../../routing/mirrored-names.store.ts";
-import { createProjectWithDefaults } from "../../system-policy/defaults.ts";
 import { whyStopped } from "../policies/filter-problems.store.ts";
 import { compileFilters, type Filters, subjectOfTag } from "../policies/filters.core.ts";
 import type { Policy } from "../policies/policy.core.ts";
@@ -36,6 +35,19 @@ export interface ReplicationDeps {
   readonly store: Store;
   readonly connect: Connect;
   readonly localRepository: OpenLocalRepository;
+  /** Creates a project with the default settings. Default rules would delete replicas, or freeze their tags. */
+  readonly createProject: (
+    creation: ReplicaProject,
+    onCreated: OnCreated,
+  ) => Promise<Result<unknown, { readonly code: string }>>;
+}
+
+interface ReplicaProject {
+  readonly name: ProjectName;
+  readonly public: boolean;
+  readonly hasLocalName: boolean;
+  readonly actor: string;
+  readonly nowMs: number;
 }
 
 /** A registry's rejection is a value. An unreachable registry causes an IoError. */
@@ -167,8 +179,7 @@ export class Sides {
       actor: this.policy.creator,
       nowMs,
     };
-    // Default rules would delete replicas, or keep their tags from moving.
-    const created = await createProjectWithDefaults(store, creation, "settings", onCreated);
+    const created = await this.#deps.createProject(creation, onCreated);
     if (created.ok || created.error.code === "project-exists") return ok(null);
     const message = `cannot create project ${project}: the metadata store is busy`;
     return err({ code: "refused", status: 409, message });

@@ -6,13 +6,13 @@ import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import { copyChangeIn } from "../../../content/manifests/copy-events.ts";
 import { resolveLazyTag } from "../../../content/tags/lazy-tags.ts";
 import { listTagsOf } from "../../../content/tags/tags.ts";
+import { proxyCacheActor } from "../../../events/actor.ts";
 import {
   consumersOfTable,
   type EventConsumer,
   type EventConsumerGroup,
 } from "../../../events/consumer.ts";
 import type { LogEvent } from "../../../events/event.ts";
-import { proxyCacheActor } from "../../proxy-cache/names.core.ts";
 import { policyCopies } from "../deletion/copies.store.ts";
 import { forgetCopy } from "../deletion/copy-records.ts";
 import {

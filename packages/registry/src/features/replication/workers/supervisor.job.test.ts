@@ -46,6 +46,7 @@ function startProcess({ world, calm }: MetaWorld, owner: string) {
     rules: new RuleSync(env, { store: calm, wire }),
     connect: async () => ok(connection as RegistryConnection),
     localRepository: () => assert.fail("no transfer gets as far as reading the source"),
+    createProject: () => assert.fail("the policy pushes"),
   };
   const end = new AbortController();
   const running = runLoops(env, [new Supervisor(env, deps, owner).loop], end.signal);

@@ -1,14 +1,8 @@
 // Gaps as summaries store them. A gap may open on a date, so the caller passes the time.
 
-import type { Gap, StrictGap } from "@sampan/scanner/coverage";
+import type { Gap } from "@sampan/scanner/coverage";
 import type { Inventory } from "@sampan/scanner/model";
-
-export interface StoredGaps {
-  /** The reasons that deny a pull with or without strict coverage. Release 0.2.0 reads only these. */
-  readonly notCovered: readonly string[];
-  /** Absent if release 0.2.0 wrote the summary. */
-  readonly strictGaps?: readonly StrictGap[];
-}
+import type { StoredGaps } from "../../../content/assessments/scan-types.core.ts";
 
 /** Returns the gaps of a built-in scan. In archives without a program, finding nothing is no gap. */
 export function gapsOfScan(

@@ -7,6 +7,7 @@
 import { type Env, errorCode, errorMessage, IoError, ok } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { ScanError } from "@sampan/scanner/model";
+import type { ScanResult } from "../../../content/assessments/scan-types.core.ts";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
 import { type Loop, longRounds, loop } from "../../../meta/loop.ts";
 import { runTransaction } from "../../../meta/outcome.ts";
@@ -21,7 +22,7 @@ import {
   scanRecords,
 } from "../records/scan-records.store.ts";
 import { mergeIndexSummaries } from "../reports/index-summaries.ts";
-import { isInProgress, type ScanResult, summarize } from "../scan.core.ts";
+import { isInProgress, summarize } from "../scan.core.ts";
 import type { Reports } from "../scan-services.ts";
 import type { Inventories } from "./inventories.ts";
 import { decodeKeyHashes, encodeKeyHashes, hashKey } from "./key-hashes.core.ts";

@@ -4,11 +4,15 @@
 import type { Transaction } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import type { LayerIndex } from "@sampan/scanner/layers";
+import type {
+  MergedSummary,
+  ReportedFinding,
+  Scan,
+  ScanStatus,
+} from "../../../content/assessments/scan-types.core.ts";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
 import { byManifest, digest, rising } from "../../../meta/key-formats.ts";
 import { empty, json, type Repair, table } from "../../../meta/table.ts";
-import type { MergedSummary } from "../reports/index-scan.core.ts";
-import type { ReportedFinding, Scan, ScanStatus } from "../scan.core.ts";
 import { compressed } from "./compressed.store.ts";
 
 export interface ImageRecord extends Omit<Scan, "children"> {

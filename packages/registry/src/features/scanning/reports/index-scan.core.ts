@@ -3,18 +3,18 @@
 
 import type { Severity } from "@sampan/scanner/model";
 import { severities, severityRank } from "@sampan/scanner/model";
+import type {
+  MergedSummary,
+  ReportedFinding,
+  Scan,
+  ScanResult,
+  ScanStatus,
+  ScanSummary,
+} from "../../../content/assessments/scan-types.core.ts";
 import { gapsOf, storeGaps } from "../coverage/gaps.core.ts";
-import type { ReportedFinding, Scan, ScanResult, ScanStatus, ScanSummary } from "../scan.core.ts";
 import { isInProgress } from "../scan.core.ts";
 
 export type ImageScan = Omit<Scan, "children">;
-
-/** A summary that counts a finding once even if several images have it. */
-export interface MergedSummary {
-  /** The `basisOf` the results that it was computed from. */
-  readonly basis: string;
-  readonly summary: ScanSummary;
-}
 
 /** Returns the results of all images, or null if one has none. */
 export function resultsOf(images: readonly (ImageScan | null)[]): ScanResult[] | null {

@@ -4,10 +4,11 @@ import { createNodeEnv } from "@sampan/env/node";
 import { openTestStore } from "@sampan/kv/client/testing";
 import { createMemoryEngine } from "@sampan/kv/engine/memory";
 import { computeDigest } from "@sampan/oci/model";
+import type { ReportedFinding } from "../../../content/assessments/scan-types.core.ts";
 import { app } from "../../../management/testing/content.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { scanRecords } from "../records/scan-records.store.ts";
-import { type ReportedFinding, summarize } from "../scan.core.ts";
+import { summarize } from "../scan.core.ts";
 import { mergeIndexSummaries } from "./index-summaries.ts";
 
 function manifests(kind: string, length: number) {

@@ -3,17 +3,19 @@
 import type { Digest } from "@sampan/oci/model";
 import type { Coverage } from "@sampan/scanner/coverage";
 import { severityRank } from "@sampan/scanner/model";
+import type { ReportedFinding } from "../../../content/assessments/scan-types.core.ts";
 import { projectIn, read, reply, route } from "../../../management/route.ts";
 import { isoTime } from "../../../management/time.ts";
 import { type ApiReport, type ApiReportItem, reportsSchema } from "../../../schema/index.ts";
+import { reportTypeOf } from "../../artifacts/artifact.api.ts";
 import { artifactAt, artifactParams, artifactPath } from "../../artifacts/path-params.api.ts";
 import { markFindings } from "../../vulnerability-policy/exemptions.ts";
 import type { Exemption } from "../../vulnerability-policy/policy.core.ts";
 import { gapsOf, upcomingGapsAt } from "../coverage/gaps.core.ts";
-import { type ReportedFinding, severityOf, summarize } from "../scan.core.ts";
+import { severityOf, summarize } from "../scan.core.ts";
 import type { Reports } from "../scan-services.ts";
 import { findingKey, worseOf } from "./index-scan.core.ts";
-import { apiCoverage, reportTypeOf } from "./scan-overview.api.ts";
+import { apiCoverage } from "./scan-overview.api.ts";
 
 export const reportRoutes = [
   route({

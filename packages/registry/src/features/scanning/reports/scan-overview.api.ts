@@ -1,23 +1,11 @@
 // Renders scans as the `scan_overview` of artifacts.
 
-import type { IncomingHttpHeaders } from "node:http";
 import type { Gap } from "@sampan/scanner/coverage";
+import type { Scan } from "../../../content/assessments/scan-types.core.ts";
 import { isoTime } from "../../../management/time.ts";
 import type { ApiScanSummary } from "../../../schema/index.ts";
-import { reportMediaTypes } from "../../../schema/index.ts";
 import { gapsOf, reasonsAt } from "../coverage/gaps.core.ts";
-import { isInProgress, type Scan, severityOf } from "../scan.core.ts";
-
-/**
- * Returns the first supported type in Harbor's `X-Accept-Vulnerabilities` header, or null if there
- * is none. Both types have the same content here.
- */
-export function reportTypeOf(headers: IncomingHttpHeaders): string | null {
-  const accepted = String(headers["x-accept-vulnerabilities"] ?? "").trim();
-  if (accepted === "") return reportMediaTypes[0];
-  const types = accepted.split(",").map((type) => type.trim());
-  return types.find((type) => reportMediaTypes.some((known) => known === type)) ?? null;
-}
+import { isInProgress, severityOf } from "../scan.core.ts";
 
 export function apiCoverage(
   gaps: readonly Gap[],

@@ -3,6 +3,7 @@
 
 import type { Transaction } from "@sampan/kv/txn";
 import type { NeededEcosystems } from "@sampan/scanner/coverage";
+import type { ScannerInfo, ScanResult } from "../../../content/assessments/scan-types.core.ts";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import type { Advisories } from "../../advisories/advisories.job.ts";
@@ -11,7 +12,7 @@ import { encodeKeyHashes } from "../matching/key-hashes.core.ts";
 import { registerSummary } from "../matching/matched-revision.store.ts";
 import type { RematchDeps } from "../matching/rematch.job.ts";
 import { externalFindings, layerLists } from "../records/scan-records.store.ts";
-import { type ScannerInfo, type ScanResult, summarize } from "../scan.core.ts";
+import { summarize } from "../scan.core.ts";
 
 export interface BuiltInDeps extends RematchDeps {
   readonly builtIn: ScannerInfo;

@@ -5,6 +5,7 @@
 
 import { err, IoError, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
+import type { ScanStatus } from "../../../content/assessments/scan-types.core.ts";
 import { isChild } from "../../../content/manifests/artifact-visibility.ts";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
 import { manifestLinks } from "../../../content/manifests/manifest-records.ts";
@@ -25,7 +26,6 @@ import {
   type ScanAllProgress,
   scanAllProgress,
 } from "../records/scan-records.store.ts";
-import type { ScanStatus } from "../scan.core.ts";
 import { type QueueDeps, queueScan, stopImages } from "./scan-queue.ts";
 import { isUnfinished, readCurrentRecords } from "./scan-status.ts";
 

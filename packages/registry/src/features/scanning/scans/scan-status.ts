@@ -3,11 +3,12 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
+import type { Scan } from "../../../content/assessments/scan-types.core.ts";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
 import { jobTasks } from "../../../jobs/records.store.ts";
 import { type ImageRecord, type ScanRecord, scanRecords } from "../records/scan-records.store.ts";
 import { aggregateScans } from "../reports/index-scan.core.ts";
-import { isInProgress, type Scan } from "../scan.core.ts";
+import { isInProgress } from "../scan.core.ts";
 
 /** Like `scanRecords.getMany`, but with the status of the task if that has ended first. */
 export async function readCurrentRecords(

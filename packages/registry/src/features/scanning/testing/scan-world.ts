@@ -18,6 +18,7 @@ import { osvRecord, type TestAdvisory, writeFeed } from "@sampan/scanner/testing
 import type { BlobStore } from "../../../blobs/blobs.ts";
 import { createMemoryBlobs } from "../../../blobs/memory.ts";
 import { readBlobBody } from "../../../blobs/whole-body.ts";
+import { createHttpServer, initialise } from "../../../index.ts";
 import { answerFaults } from "../../../management/testing/answer-faults.ts";
 import type { Answer, Given } from "../../../management/testing/api-world.ts";
 import {
@@ -28,7 +29,7 @@ import {
 } from "../../../management/testing/content.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { brokenInvariants } from "../../../meta/testing/invariants.ts";
-import { createHttpServer, createRegistry, initialise } from "../../../registry.ts";
+import { createRegistry } from "../../../registry.ts";
 import { type ApiReport, type ApiScanSummary, reportMediaTypes } from "../../../schema/index.ts";
 import { startUpdate } from "../../advisories/schedule.core.ts";
 import { runUpdate } from "../../advisories/update.ts";

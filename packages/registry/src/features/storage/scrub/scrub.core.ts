@@ -1,9 +1,6 @@
 // The settings and the state of the scrub, and when a pass starts and ends. The state is stored as JSON,
 // so its property names are stored names.
 
-import { parseSize } from "@sampan/env/parse";
-import { parseTrashPeriod } from "../../../core/trash-period.ts";
-
 /** `size` checks that content can be read and has its recorded size. `full` also compares its digest. */
 export type Depth = "full" | "size";
 
@@ -43,19 +40,6 @@ export interface ScrubState {
 }
 
 const dayMs = 86_400_000;
-const rateMin = 64 * 1024;
-
-/** Returns null for an invalid text. */
-export function parseScrubInterval(text: string): number | null {
-  const ms = parseTrashPeriod(text);
-  return ms.ok && (ms.value === 0 || /\d/.test(text)) ? ms.value : null;
-}
-
-/** Returns null for an invalid text. */
-export function parseScrubRate(text: string): number | null {
-  const bytes = parseSize(text.replace(/\/s$/, ""));
-  return bytes.ok && bytes.value >= rateMin ? bytes.value : null;
-}
 
 export function initialState(epoch: string, sinceMs: number): ScrubState {
   return { epoch, sinceMs, regular: null, recovery: null, last: null, holder: null, beat: 0 };

@@ -9,8 +9,9 @@ import { runTransaction } from "../../../meta/outcome.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { json, table } from "../../../meta/table.ts";
 import { readConfiguration } from "../../configuration/configuration.store.ts";
+import { parseScrubInterval, parseScrubRate } from "../../configuration/scrub-values.core.ts";
 import type { ScrubState, Situation } from "./scrub.core.ts";
-import { initialState, newPass, parseScrubInterval, parseScrubRate } from "./scrub.core.ts";
+import { initialState, newPass } from "./scrub.core.ts";
 
 export const scrubState = table({
   prefix: ["backup", 64],

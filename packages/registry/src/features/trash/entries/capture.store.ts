@@ -13,7 +13,7 @@ import { repositoryDescriptions } from "../../../content/repositories/repositori
 import type { Cause } from "../../../core/cause.ts";
 import { projectOf } from "../../../core/project-name.ts";
 import { readable } from "../../../meta/record-bytes.ts";
-import { hasRows } from "../../../meta/table-scans.ts";
+import { hasRows, rowsIn } from "../../../meta/table-scans.ts";
 import { findProject } from "../../projects/projects.store.ts";
 import { readTrashPeriod } from "../period/period.store.ts";
 import { idIn, idPrefixAt, type PathOf, pathOf, startingWith } from "./keys.store.ts";
@@ -28,7 +28,6 @@ import {
   listedEntries,
   listingKeys,
   membersOf,
-  rowsIn,
   type TrashEntry,
   type TrashManifest,
   type UnlistedEntry,

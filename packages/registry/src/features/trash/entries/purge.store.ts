@@ -19,8 +19,8 @@ import { isUnreadable } from "../../../meta/record-bytes.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { type ApiHeldBlob, type ApiPurged, trashItemsMax } from "../../../schema/trash.ts";
 import { noteForJournal } from "../../journal/notes.store.ts";
+import { keptProjects } from "../../projects/deleted-projects.store.ts";
 import { findProjectById } from "../../projects/projects.store.ts";
-import { keptProjects } from "../projects/tables.store.ts";
 import { holderOf } from "./keys.store.ts";
 import {
   findEntry,

@@ -5,6 +5,7 @@
 import { IoError } from "@sampan/env";
 import type { Entry, Key, Range, Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
+import type { SbomRecord } from "../../../content/assessments/sbom-types.core.ts";
 import type { CopyOrigin } from "../../../content/manifests/lazy-copies.ts";
 import type { ManifestRecord } from "../../../content/manifests/manifest-records.ts";
 import { byUser, type Cause } from "../../../core/cause.ts";
@@ -18,10 +19,8 @@ import {
   u32,
 } from "../../../meta/key-formats.ts";
 import { readable } from "../../../meta/record-bytes.ts";
-import { scanPages } from "../../../meta/scan-pages.ts";
-import { oneSnapshot } from "../../../meta/snapshot.ts";
 import { empty, json, table, type ValueFormat } from "../../../meta/table.ts";
-import type { SbomRecord } from "../../sbom/sbom.core.ts";
+import { rowsIn } from "../../../meta/table-scans.ts";
 import { deletedMsIn, type EntryOf, idIn, isEntryId, type PathOf } from "./keys.store.ts";
 
 export interface TrashManifest extends ManifestRecord {
@@ -279,13 +278,5 @@ export async function* entryTagsOf(
   for await (const { value } of rowsIn(reader, entryTagsRange(of, digest))) {
     const tag = readable(value, entryTags.decode);
     if (tag !== null) yield tag;
-  }
-}
-
-const rowsPage = 64;
-
-export async function* rowsIn(reader: Reader, all: Range, reverse = false): AsyncGenerator<Entry> {
-  for await (const page of scanPages(oneSnapshot(reader), all, { limit: rowsPage, reverse })) {
-    yield* page;
   }
 }

@@ -8,6 +8,7 @@ import { addWork, type WorkItem } from "../../../content/gc/work-queue.ts";
 import { type CommitFailure, runTransaction } from "../../../meta/outcome.ts";
 import { readable } from "../../../meta/record-bytes.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
+import { rowsIn } from "../../../meta/table-scans.ts";
 import { findProjectById } from "../../projects/projects.store.ts";
 import { type EntryOf, holdKeys } from "./keys.store.ts";
 import {
@@ -22,7 +23,6 @@ import {
   listedEntries,
   listingKeys,
   repositoryOf,
-  rowsIn,
   stepKeys,
   type TrashEntry,
   unlistedEntries,

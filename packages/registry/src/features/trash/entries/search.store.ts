@@ -9,6 +9,7 @@ import { keyAfter } from "../../../meta/keys.ts";
 import { ignoreUnreadable } from "../../../meta/record-bytes.ts";
 import { scanPages } from "../../../meta/scan-pages.ts";
 import { oneSnapshot } from "../../../meta/snapshot.ts";
+import { rowsIn } from "../../../meta/table-scans.ts";
 import { type EntryOf, idIn, startingWith } from "./keys.store.ts";
 import {
   entriesByAge,
@@ -20,7 +21,6 @@ import {
   entryTags,
   entryTagsOf,
   listedEntries,
-  rowsIn,
   type TrashEntry,
 } from "./records.store.ts";
 

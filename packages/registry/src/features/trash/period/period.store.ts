@@ -15,9 +15,9 @@ import {
 import type { Ages } from "../../../meta/ages/ages.ts";
 import { type CommitFailure, runTransaction } from "../../../meta/outcome.ts";
 import { ignoreUnreadable } from "../../../meta/record-bytes.ts";
+import { millisecondsOf } from "../../../meta/snapshot.ts";
 import { setting } from "../../../meta/table.ts";
 import type { TrashPeriodSource } from "../../../schema/trash-status.ts";
-import { millisecondsOf } from "../../backup/origin.store.ts";
 import { readConfiguration } from "../../configuration/configuration.store.ts";
 import type { Project } from "../../projects/projects.store.ts";
 

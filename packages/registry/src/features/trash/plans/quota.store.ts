@@ -8,13 +8,13 @@ import type { ManifestOf } from "../../../content/manifests/manifest-records.ts"
 import { projectReferencesRange, referenceRows } from "../../../content/references.ts";
 import type { ProjectName } from "../../../core/project-name.ts";
 import { ignoreUnreadable } from "../../../meta/record-bytes.ts";
+import { rowsIn } from "../../../meta/table-scans.ts";
 import { planDeletion } from "../../artifacts/deletion/dependants.store.ts";
 import { manifestName } from "../../gc/untagged.store.ts";
 import { unlimitedBytes } from "../../quotas/quota.core.ts";
 import { isNamedIn, type Named } from "../../quotas/quota-charge.store.ts";
 import { readPrepaidBytes } from "../../quotas/quota-reservations.store.ts";
 import { readQuotas } from "../../quotas/quotas.store.ts";
-import { rowsIn } from "../entries/records.store.ts";
 import { type Contents, contentsOf, readLiveContents } from "../restore/contents.store.ts";
 import { findSource } from "../restore/entry-writes.store.ts";
 import type { QuotaPlan } from "./quota.core.ts";

@@ -4,32 +4,32 @@
 
 import { type Clock, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
-import { deleteRecordsOf } from "../../../content/tables.ts";
 import type { ProjectName } from "../../../core/project-name.ts";
 import { Ages, readAge } from "../../../meta/ages/ages.ts";
 import { type CommitFailure, runTransaction } from "../../../meta/outcome.ts";
 import { ignoreUnreadable, readable } from "../../../meta/record-bytes.ts";
-import { isSequenceNumber } from "../../../meta/settings.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { deletePage } from "../../../meta/table-scans.ts";
+import { purgeProjectRecords } from "../../areas/project-tables.ts";
 import { immutableRules } from "../../immutability/immutable-tags.store.ts";
 import { listGroupMembers, listMembers } from "../../members/members.store.ts";
 import { listPolicies as listPreheatPolicies } from "../../preheat/records.store.ts";
+import {
+  type DeletedProject,
+  deletedProjects,
+  keptProjects,
+  keptSettings,
+} from "../../projects/deleted-projects.store.ts";
 import type { Project } from "../../projects/projects.store.ts";
 import { unlimitedBytes } from "../../quotas/quota.core.ts";
 import { quotaRecords } from "../../quotas/tables.store.ts";
 import { findPolicy } from "../../retention/records.store.ts";
+import { keptRobots } from "../../robots/kept-robots.store.ts";
 import { scannerChoices } from "../../scanners/registrations.store.ts";
 import { listPolicies as listWebhooks } from "../../webhooks/policies.store.ts";
-import { listedEntries, rowsIn } from "../entries/records.store.ts";
+import { listedEntries } from "../entries/records.store.ts";
 import { keptMsOf, keptSince, periodStartMs, readTrashPeriod } from "../period/period.store.ts";
-import {
-  type DeletedProject,
-  keptProjects,
-  keptRobots,
-  keptSettings,
-  type Setting,
-} from "./tables.store.ts";
+import type { Setting } from "./tables.store.ts";
 
 /** The records that are copied as they are. Their order is stored. */
 export const keysByName = (name: ProjectName) => [
@@ -72,34 +72,6 @@ export async function keepProject(
   if (retention !== null) keep({ part: "retention", value: retention });
 }
 
-export async function findDeletedProject(
-  reader: Reader,
-  id: number,
-): Promise<DeletedProject | null> {
-  const found = isSequenceNumber(id) ? await keptProjects.get(reader, id) : null;
-  return found?.isForgotten ? null : found;
-}
-
-/** Yields the highest ID first, and includes the forgotten projects. */
-export async function* deletedProjects(reader: Reader): AsyncGenerator<DeletedProject> {
-  for await (const { value } of rowsIn(reader, keptProjects.range(), true)) {
-    const deleted = readable(value, keptProjects.decode);
-    if (deleted !== null) yield deleted;
-  }
-}
-
-/** Returns the IDs of the groups that would get a role back if a deleted project were restored. */
-export async function keptGroupIds(reader: Reader): Promise<Set<number>> {
-  const ids = new Set<number>();
-  for await (const { project } of deletedProjects(reader)) {
-    const of = { projectId: project.id, part: "members", id: 0 };
-    const setting = await keptSettings.readable.get(reader, of);
-    if (setting?.part !== "members") continue;
-    for (const member of setting.value) if ("groupId" in member) ids.add(member.groupId);
-  }
-  return ids;
-}
-
 export async function expiryMsOf(
   clock: Clock,
   reader: Reader,
@@ -128,7 +100,7 @@ export async function forgetProject(
         keptProjects.put(transaction, id, { ...deleted, isForgotten: true });
         return ok("more");
       }
-      await deleteRecordsOf(transaction, "purgedProject", deleted.project);
+      await purgeProjectRecords(transaction, deleted.project);
       keptProjects.delete(transaction, id);
       onDone?.(transaction);
       return ok("done");

@@ -19,12 +19,13 @@ import {
   purgedSchema,
   restoredProjectSchema,
 } from "../../../schema/index.ts";
+import { deletedProjects, findDeletedProject } from "../../projects/deleted-projects.store.ts";
 import { nameRule } from "../../projects/projects.api.ts";
 import { findProject } from "../../projects/projects.store.ts";
 import { denyRestoredName } from "../../routing/refusals.api.ts";
 import { auditPurge, purgeEntries } from "../entries/purge.store.ts";
 import { apiJob } from "../plans/restores.api.ts";
-import { deletedProjects, expiryMsOf, findDeletedProject, forgetProject } from "./deleted.store.ts";
+import { expiryMsOf, forgetProject } from "./deleted.store.ts";
 
 const all = "/api/v2.0/trash/projects";
 

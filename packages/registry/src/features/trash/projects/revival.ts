@@ -12,6 +12,7 @@ import type { Execution } from "../../../jobs/records.store.ts";
 import { type CommitFailure, runTransaction } from "../../../meta/outcome.ts";
 import { readable } from "../../../meta/record-bytes.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
+import { rowsIn } from "../../../meta/table-scans.ts";
 import { isReadOnly } from "../../configuration/configuration.store.ts";
 import { findGroupById } from "../../groups/group-records.store.ts";
 import { restoreLabel } from "../../labels/labels.store.ts";
@@ -19,21 +20,21 @@ import { addMember } from "../../members/members.store.ts";
 import * as preheat from "../../preheat/policies.ts";
 import { listPolicies as listPreheatPolicies } from "../../preheat/records.store.ts";
 import {
-  findProject,
-  findProjectById,
-  insertProject,
-  type Project,
-} from "../../projects/projects.store.ts";
+  findDeletedProject,
+  keptProjects,
+  keptSettings,
+} from "../../projects/deleted-projects.store.ts";
+import { insertProject } from "../../projects/project-creation.store.ts";
+import { findProject, findProjectById, type Project } from "../../projects/projects.store.ts";
 import { addQuota } from "../../quotas/quotas.store.ts";
 import * as retention from "../../retention/policies.ts";
 import { findPolicy } from "../../retention/records.store.ts";
 import { findUserById } from "../../users/users.store.ts";
 import * as webhooks from "../../webhooks/policies.store.ts";
-import { rowsIn } from "../entries/records.store.ts";
 import { executionFor } from "../plans/queue.ts";
-import { findDeletedProject, keysByName } from "./deleted.store.ts";
+import { keysByName } from "./deleted.store.ts";
 import { restoreRobots } from "./robots.store.ts";
-import { keptProjects, keptSettings, type Setting } from "./tables.store.ts";
+import type { Setting } from "./tables.store.ts";
 
 type RevivalFailure = { readonly code: "project-unknown" } | { readonly code: "project-exists" };
 
@@ -86,7 +87,7 @@ export function restoreSettings(store: Store, id: number, by: Actor): Promise<Se
     for await (const { key, value } of rowsIn(reader, keptSettings.range({ projectId: id }))) {
       if (await isReadOnly(store))
         throw new FinalJobError("cannot restore: the registry is in read-only mode");
-      const setting = readable(value, keptSettings.decode);
+      const setting = readable(value, keptSettings.decode) as Setting | null;
       if (setting === null)
         refused.add(`cannot restore a setting of ${project.name}: its record is unreadable`);
       const check = (saved: Saved) => {

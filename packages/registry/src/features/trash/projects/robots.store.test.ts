@@ -3,9 +3,9 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { basic } from "../../../auth/testing/auth-world.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
+import { keptRobots } from "../../robots/kept-robots.store.ts";
 import { workloadRules } from "../../workload-identity/tables.store.ts";
 import { checkApi } from "../testing/restore-world.ts";
-import { keptRobots } from "./tables.store.ts";
 
 const robotOf = (name: string, namespace = "team") => ({
   name,

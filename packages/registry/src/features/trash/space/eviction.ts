@@ -5,10 +5,10 @@ import type { Env } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
 import { type Reader, type Store, transactionGoneMs } from "@sampan/kv/txn";
 import type { BlobStore } from "../../../blobs/blobs.ts";
+import { listHolds } from "../../../content/gc/backup-holds.ts";
 import { readWork } from "../../../content/gc/work-queue.ts";
 import { isPaused } from "../../../jobs/queues.ts";
 import { currentTimestamp, withSnapshot } from "../../../meta/snapshot.ts";
-import { listHolds } from "../../backup/holds.store.ts";
 import { readConfiguration } from "../../configuration/configuration.store.ts";
 import { garbageCollection } from "../../gc/collect.job.ts";
 import { listWaitingGarbage } from "../../gc/waiting-garbage.ts";
@@ -19,8 +19,7 @@ import { auditPurge } from "../entries/purge.store.ts";
 import { repositoryOf } from "../entries/records.store.ts";
 import { removeEntry } from "../entries/removal.store.ts";
 import { lastEvictedEntry, listUrgentWork } from "./eviction.store.ts";
-import { skipUnreadable } from "./expiry.ts";
-import { entriesToFree, planPurge } from "./purge-plan.ts";
+import { entriesToFree, planPurge, skipUnreadable } from "./purge-plan.ts";
 import { unfinishedBytes } from "./unfinished-uploads.ts";
 
 export interface SpaceDeps {

@@ -1,19 +1,20 @@
 // Removes the entries and the deleted projects whose period is over. Any number of processes may do so.
 
-import { type Env, errorMessage, skewMsMax } from "@sampan/env";
+import { type Env, skewMsMax } from "@sampan/env";
 import type { Entry, Key, Reader, Store } from "@sampan/kv/txn";
 import { readAge } from "../../../meta/ages/ages.ts";
 import { keyAfter } from "../../../meta/keys.ts";
-import { isUnreadable } from "../../../meta/record-bytes.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { isReadOnly } from "../../configuration/configuration.store.ts";
+import { findDeletedProject } from "../../projects/deleted-projects.store.ts";
 import { findProjectById } from "../../projects/projects.store.ts";
 import { idPrefixAt } from "../entries/keys.store.ts";
 import { entryIn, listedEntries } from "../entries/records.store.ts";
 import { removeEntry } from "../entries/removal.store.ts";
 import { isInOrder, readEntryAge } from "../period/entry-age.ts";
 import { keptMsOf, readTrashPeriod } from "../period/period.store.ts";
-import { expireDeletedProjects, findDeletedProject } from "../projects/deleted.store.ts";
+import { expireDeletedProjects } from "../projects/deleted.store.ts";
+import { skipUnreadable } from "./purge-plan.ts";
 
 /** Returns the number of entries removed. It reads only the oldest entry of a project with none due. */
 export async function expireTrash(
@@ -74,12 +75,3 @@ async function periodOf(reader: Reader, id: number) {
     (await findProjectById(reader, id)) ?? (await findDeletedProject(reader, id))?.project;
   return project ? readTrashPeriod(reader, project) : null;
 }
-
-/** Keeps one damaged entry from blocking the others. */
-export const skipUnreadable =
-  (env: Env) =>
-  (error: unknown): null => {
-    if (!isUnreadable(error)) throw error;
-    env.log.warn("skipped an unreadable entry of the recycle bin", { error: errorMessage(error) });
-    return null;
-  };

@@ -1,17 +1,17 @@
 // Works out what purging the oldest entries of the recycle bins would free, before any is purged.
 
-import { type Env, skewMsMax } from "@sampan/env";
+import { type Env, errorMessage, skewMsMax } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import { readBlobUses } from "../../../content/blobs/blob-uses.ts";
 import { locateBlobs } from "../../../content/manifests/batch-lookups.ts";
+import { isUnreadable } from "../../../meta/record-bytes.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { type EntryOf, idPrefixAt } from "../entries/keys.store.ts";
 import { findEntry, membersOf } from "../entries/records.store.ts";
 import { isInOrder, readEntryAge } from "../period/entry-age.ts";
 import { readMinAgeMs, readTrashPeriod } from "../period/period.store.ts";
 import { listByAge } from "./eviction.store.ts";
-import { skipUnreadable } from "./expiry.ts";
 import { listSoleHolders } from "./usage.store.ts";
 
 /** A blob, and the entries that must all go to free it. */
@@ -91,3 +91,12 @@ export function entriesToFree(steps: readonly PurgeStep[], bytes: number): Entry
   }
   return [...chosen.values()].sort((a, b) => (a.id < b.id ? -1 : 1));
 }
+
+/** Keeps one damaged entry from blocking the others. */
+export const skipUnreadable =
+  (env: Env) =>
+  (error: unknown): null => {
+    if (!isUnreadable(error)) throw error;
+    env.log.warn("skipped an unreadable entry of the recycle bin", { error: errorMessage(error) });
+    return null;
+  };

@@ -30,7 +30,7 @@ import { deleteArtifact } from "../../artifacts/deletion/artifact-removal.store.
 import { createHold, deleteHold } from "../../backup/holds.store.ts";
 import { changeConfiguration } from "../../configuration/configuration.store.ts";
 import { createCollector } from "../../gc/collect.job.ts";
-import { createProject } from "../../projects/projects.store.ts";
+import { createProject } from "../../projects/project-creation.store.ts";
 import { condemnRepository } from "../../projects/repository-deletion.store.ts";
 import type { Reclaimable } from "../../storage/reclaimable.ts";
 import { listedEntries } from "../entries/records.store.ts";

@@ -1,17 +1,12 @@
-// The background loops that bound the recycle bin in time and in space, and report its size.
+// The background loops that bound the recycle bin in space, and report its size.
 
 import type { Env } from "@sampan/env";
-import type { Store } from "@sampan/kv/txn";
 import { loop } from "../../../meta/loop.ts";
 import type { DiskGuard } from "./disk-guard.ts";
-import { expireTrash } from "./expiry.ts";
 import type { ReadUsage } from "./usage-cache.ts";
 
 const reserveEveryMs = 1_000;
-const expireEveryMs = 5_000;
 const measureEveryMs = 30_000;
-/** A long round is followed by a longer pause, up to `pauseMsMax`. */
-const pauseTimes = 20;
 const pauseMsMax = 60_000;
 
 const timing = { delayMs: reserveEveryMs, retry: measureEveryMs };
@@ -28,21 +23,6 @@ export const reserveLoop = (guard: DiskGuard, stop: AbortController) =>
     ...timing,
     start: linkTo(stop),
     run: async () => ((await guard.keepReserve()) ? {} : { waitMs: pauseMsMax }),
-  });
-
-export const expiryLoop = (env: Env, store: Store, graceMs: number) =>
-  loop({
-    name: "expiry of the recycle bin",
-    effects: ["deletes-by-rule"],
-    everyMs: expireEveryMs,
-    ...timing,
-    async run(signal) {
-      const startMs = env.clock.monotonic();
-      const entries = await expireTrash(env, store, { graceMs, signal });
-      if (entries > 0) env.log.info("entries of the recycle bin expired", { entries });
-      const restMs = (env.clock.monotonic() - startMs) * pauseTimes;
-      return { waitMs: Math.min(expireEveryMs + restMs, pauseMsMax) };
-    },
   });
 
 export function metricsLoop(env: Env, readUsage: ReadUsage, stop: AbortController) {

@@ -7,7 +7,7 @@ import { locateBlobs } from "../../../content/manifests/batch-lookups.ts";
 import { referenceRows } from "../../../content/references.ts";
 import { ignoreUnreadable } from "../../../meta/record-bytes.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
-import { hasRows } from "../../../meta/table-scans.ts";
+import { hasRows, rowsIn } from "../../../meta/table-scans.ts";
 import {
   type EntryOf,
   holderOf,
@@ -15,7 +15,7 @@ import {
   holdKeys,
   startingWith,
 } from "../entries/keys.store.ts";
-import { entriesRange, listedEntries, membersOf, rowsIn } from "../entries/records.store.ts";
+import { entriesRange, listedEntries, membersOf } from "../entries/records.store.ts";
 
 export interface Usage {
   entries: number;

@@ -1,0 +1,76 @@
+// The features of the operation area. They watch and repair those of all other areas.
+
+import type { Env } from "@sampan/env";
+import { bindChecks, type HealthCheck } from "@sampan/env/health";
+import type { ContentFeature } from "../../content/feature.ts";
+import { eventLogStuck } from "../../events/events.health.ts";
+import type { RequestOutcomes } from "../../http/outcomes.ts";
+import type { Feature } from "../../management/feature.ts";
+import { registryIsCopy } from "../../meta/hold.health.ts";
+import type { LoopRunner } from "../../meta/loop-runner.ts";
+import { createLoopChecks } from "../../meta/loops.health.ts";
+import { createAuditFeature } from "../audit/index.ts";
+import { createConfigurationFeature } from "../configuration/index.ts";
+import { createHealthFeature, type DiagnosisDeps, type HealthOptions } from "../health/index.ts";
+import { createInfrastructureFeature, type Infrastructure } from "../infrastructure/index.ts";
+import { createJobChecks } from "../job-health/index.ts";
+import { createKeysFeature } from "../keys/index.ts";
+import type { SwarmKeys } from "../keys/swarm-keys.ts";
+import type { StoreCheckDeps, StoreCheckOptions } from "../storage/check.ts";
+import { createScrubFeature, createStorageFeature } from "../storage/index.ts";
+import { createSwarmActionsFeature, type JobPorts } from "../swarm-actions/index.ts";
+import { createSystemFeature } from "../system/index.ts";
+import type { SystemDeps } from "../system/system.api.ts";
+import { hasHealthWebhook } from "../webhooks/index.ts";
+
+/** What the server supplies. */
+export interface OperationHost extends DiagnosisDeps, Pick<SystemDeps, "rootCertificate"> {
+  /** Reports on the P2P network and the key-value store, for administrators. */
+  readonly infrastructure?: Infrastructure | undefined;
+  readonly swarmKeys?: SwarmKeys | undefined;
+  /** Lets administrators act on the swarm through its supernodes. */
+  readonly jobPorts?: JobPorts | undefined;
+  /** Counts the results of requests. The processes of one registry add theirs together. */
+  readonly outcomes?: RequestOutcomes | undefined;
+  /** Health checks beside those of the features. */
+  readonly healthChecks?: readonly HealthCheck[] | undefined;
+}
+
+export interface OperationDeps extends OperationHost, StoreCheckDeps {
+  readonly runner: LoopRunner;
+  /** The features of the other areas. */
+  readonly features: readonly ContentFeature[];
+}
+
+export function createOperationFeatures(
+  env: Env,
+  deps: OperationDeps,
+  options: HealthOptions &
+    StoreCheckOptions & { readonly graceMs: number; readonly instance: string },
+): Feature[] {
+  const { store, runner } = deps;
+  const sources = deps.features.flatMap((feature) => feature.repairSources ?? []);
+  const own = [
+    createSystemFeature(env, deps),
+    createStorageFeature(env, deps, options),
+    createScrubFeature({ ...deps, env, sources, instance: options.instance }),
+    createKeysFeature(env, deps),
+    createInfrastructureFeature(env, deps.infrastructure),
+    createSwarmActionsFeature(env, deps),
+    createConfigurationFeature(deps),
+    createAuditFeature(env, deps),
+  ];
+  const all = [...deps.features, ...own];
+  const loops = all.flatMap((feature) => feature.loops ?? []);
+  const findings = [eventLogStuck, ...loops.flatMap(({ spec }) => spec.finding ?? [])];
+  const checks = [
+    ...[deps, ...all].flatMap((each) => each.healthChecks ?? []),
+    ...createJobChecks(env, store, all),
+    ...createLoopChecks({ env, store, runner }, findings),
+    ...bindChecks({ store }, [registryIsCopy]),
+  ];
+  return [
+    ...own,
+    createHealthFeature(env, { ...deps, checks, hasSubscribers: hasHealthWebhook }, options),
+  ];
+}
