@@ -174,5 +174,7 @@ test("a restored registry only adds at its replica, and catches up once it is co
 
   await setHold(site.store, "restored", null);
   await caughtUp(site, id);
+  // The refused change is in the queue of failures, which `caughtUp` does not read.
+  await until(async () => (await site.replication.status(id))?.failures.length === 0);
   assert.deepEqual(await read(), [moved.digest, null, added.digest]);
 });

@@ -17,7 +17,7 @@ import { isReadOnly } from "../../configuration/configuration.store.ts";
 import { findGroupById } from "../../groups/group-records.store.ts";
 import { restoreLabel } from "../../labels/labels.store.ts";
 import { addMember } from "../../members/members.store.ts";
-import * as preheat from "../../preheat/policies.ts";
+import { removePolicy as removePreheatPolicy, savePolicy as savePreheatPolicy } from "../../preheat/policies.ts";
 import { listPolicies as listPreheatPolicies } from "../../preheat/records.store.ts";
 import {
   findDeletedProject,
@@ -27,10 +27,10 @@ import {
 import { insertProject } from "../../projects/project-creation.store.ts";
 import { findProject, findProjectById, type Project } from "../../projects/projects.store.ts";
 import { addQuota } from "../../quotas/quotas.store.ts";
-import * as retention from "../../retention/policies.ts";
+import { removePolicy as removeRetentionPolicy, savePolicy as saveRetentionPolicy } from "../../retention/policies.ts";
 import { findPolicy } from "../../retention/records.store.ts";
 import { findUserById } from "../../users/users.store.ts";
-import * as webhooks from "../../webhooks/policies.store.ts";
+import { savePolicy as saveWebhook } from "../../webhooks/policies.store.ts";
 import { executionFor } from "../plans/queue.ts";
 import { keysByName } from "./deleted.store.ts";
 import { restoreRobots } from "./robots.store.ts";
@@ -58,9 +58,9 @@ export function reviveProject(
     const { retention_id: policyId, ...metadata } = deleted.project.metadata;
     // These policies are deleted soon after their project, and have its old name until then.
     const policy = await findPolicy(transaction, Number(policyId));
-    if (policy !== null) await retention.removePolicy(transaction, policy.id, nowMs);
+    if (policy !== null) await removeRetentionPolicy(transaction, policy.id, nowMs);
     for (const each of await listPreheatPolicies(transaction, id))
-      await preheat.removePolicy(transaction, each, nowMs);
+      await removePreheatPolicy(transaction, each, nowMs);
     const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
     insertProject(transaction, outbox, { ...deleted.project, name, metadata, updatedMs: nowMs });
     addQuota(transaction, name, { hardBytes: deleted.hardBytes, nowMs });
@@ -120,10 +120,10 @@ async function* save(
 ): AsyncGenerator<Saved> {
   const created = { id: null, project: name, projectId: id };
   if (part === "label") yield restoreLabel(store, value, { id, name });
-  else if (part === "retention") yield retention.savePolicy(store, { ...value, ...created }, by);
-  else if (part === "preheat") yield preheat.savePolicy(store, { ...created, fields: value }, by);
+  else if (part === "retention") yield saveRetentionPolicy(store, { ...value, ...created }, by);
+  else if (part === "preheat") yield savePreheatPolicy(store, { ...created, fields: value }, by);
   else if (part === "webhook")
-    yield webhooks.savePolicy(store, { ...created, origin: value.origin, fields: value }, by);
+    yield saveWebhook(store, { ...created, origin: value.origin, fields: value }, by);
   else for (const member of value) yield restoreMember(store, { ...member, ...by, project: name });
 }
 
