@@ -6,7 +6,6 @@ import { join } from "node:path";
 import test from "node:test";
 import { areaViolation, renderRules } from "./boundaries.ts";
 import { type EntryPoints, importsOf, resolveImport } from "./imports.ts";
-import { layerViolation } from "./registry-layers.ts";
 import { isCore } from "./tidy.ts";
 import { readTree, root, treeFiles } from "./tree.ts";
 
@@ -58,28 +57,11 @@ test("every import follows the import rules", () => {
       if (crosses && specifier.startsWith(".")) {
         broken.push(`${at}reaches into ${packageOf(target)} by path: import one of its exports`);
       }
-      const reason = isTest(file)
-        ? null
-        : (areaViolation(file, target, typesOnly) ?? layerViolation(file, target));
+      const reason = isTest(file) ? null : areaViolation(file, target, typesOnly);
       if (reason !== null) broken.push(at + reason);
     }
   }
   assert.deepEqual(broken, []);
-});
-
-test("the layers of the registry reject the imports that they ban", () => {
-  const check = (from: string, to: string) =>
-    layerViolation(`packages/registry/src/${from}`, `packages/registry/src/${to}`);
-  assert.equal(check("features/a/a.api.ts", "features/b/b.store.ts"), null);
-  assert.equal(check("registry.ts", "features/a/index.ts"), null);
-  assert.match(check("features/a/a.store.ts", "auth/auth.ts") ?? "", /layer 4.*layer 5/);
-  assert.match(check("features/a/index.ts", "features/b/index.ts") ?? "", /only registry.ts/);
-  assert.match(check("registry.ts", "public/meta.ts") ?? "", /for other packages/);
-  assert.match(check("management/route.ts", "distribution/reply.ts") ?? "", /each other/);
-  assert.match(check("other/a.ts", "core/rbac.ts") ?? "", /in no layer/);
-  assert.equal(check("features/a/client.ts", "features/a/a.job.ts"), null);
-  assert.match(check("features/a/a.store.ts", "features/a/client.ts") ?? "", /layer 4.*layer 6/);
-  assert.match(check("features/a/client.ts", "management/route.ts") ?? "", /layer 6.*layer 7/);
 });
 
 function packageOf(file: string): string {

@@ -14,6 +14,7 @@ export {
 export { readConfiguration } from "../features/configuration/configuration.store.ts";
 export { connect, dismissMove, judgeStore } from "../features/copies/copies.store.ts";
 export type { StoreLocation } from "../features/copies/location.core.ts";
+export { createProject } from "../features/projects/project-creation.store.ts";
 export type { Project } from "../features/projects/projects.store.ts";
 export { findProject } from "../features/projects/projects.store.ts";
 export { readQuotas, setQuota } from "../features/quotas/quotas.store.ts";
@@ -30,4 +31,3 @@ export { copyRecord } from "../meta/copy.ts";
 export { formatVersion, isInstalled, newestFormat } from "../meta/format.ts";
 export { probeWrite } from "../meta/write-probe.ts";
 export { upgrade } from "../migrations/format/upgrade.store.ts";
-export { createProject } from "../features/projects/project-creation.store.ts";

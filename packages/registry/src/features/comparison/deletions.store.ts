@@ -1,10 +1,10 @@
 // Finds the deletions that the journal has and the store lacks. An object stays if it, or anything in it,
 // has been created, pushed or restored since its deletion.
 
-import type { Subject } from "../../content/journal/subjects.core.ts";
 import type { Key, Reader } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import { repushes } from "../../content/gc/tables.ts";
+import type { Subject } from "../../content/journal/subjects.core.ts";
 import { manifestOutlines } from "../../content/manifests/content-records.ts";
 import {
   type ManifestOf,
@@ -20,7 +20,16 @@ import {
 import { manifestTags } from "../../content/tags/tag-times.ts";
 import type { TagName } from "../../content/tags/tag-versions.ts";
 import { listIds, scanRows } from "../../meta/table-scans.ts";
-import { type DeletionEntry, deletionOf, isDeletedAfter, madeMs, nameOf, objectOf, projectIn, type Row } from "../journal/entries.core.ts";
+import {
+  type DeletionEntry,
+  deletionOf,
+  isDeletedAfter,
+  madeMs,
+  nameOf,
+  objectOf,
+  projectIn,
+  type Row,
+} from "../journal/entries.core.ts";
 import { entryAcrossBranches } from "../journal/precedence.core.ts";
 import { labelRecords } from "../labels/tables.store.ts";
 import { projectRecords } from "../projects/tables.store.ts";

@@ -6,7 +6,13 @@ import type { Subject } from "../../content/journal/subjects.core.ts";
 import { projectOf } from "../../core/project-name.ts";
 import type { Epoch } from "../../meta/epoch.ts";
 import { type Read, snapshotPerRead } from "../../meta/snapshot.ts";
-import { nameOf, objectOf, type Row, type StoredEntry, subjectOf } from "../journal/entries.core.ts";
+import {
+  nameOf,
+  objectOf,
+  type Row,
+  type StoredEntry,
+  subjectOf,
+} from "../journal/entries.core.ts";
 import { readEntries } from "../journal/records.store.ts";
 import { dismissLoss } from "../lost-commits/decision.ts";
 import { changedLabels, isKept } from "./difference.core.ts";

@@ -1,7 +1,7 @@
 // What the journal records about each object. precedence.core.ts combines two rows of one object.
 
-import { type Ending, type Subject, subjectKey } from "../../content/journal/subjects.core.ts";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
+import { type Ending, type Subject, subjectKey } from "../../content/journal/subjects.core.ts";
 import { type ProjectName, projectOf } from "../../core/project-name.ts";
 import type { AuditResourceType } from "../../schema/event.ts";
 import type { Visibility } from "../../schema/project-visibility.ts";

@@ -23,7 +23,7 @@ import {
 } from "./branch.ts";
 import { type Fill, hasPurge, type Row } from "./entries.core.ts";
 import { branchOf, indexName, partsIn, partsOf, runOf } from "./format.ts";
-import { noteForJournal, journalNotes, type Note } from "./notes.store.ts";
+import { journalNotes, type Note, noteForJournal } from "./notes.store.ts";
 import { afterFill, entryAcrossBranches, newerRow } from "./precedence.core.ts";
 import { type JournalFault, merge, openJournal, readFile, readParts } from "./reader.ts";
 import { scanEntries } from "./records.store.ts";

@@ -17,7 +17,10 @@ import { isReadOnly } from "../../configuration/configuration.store.ts";
 import { findGroupById } from "../../groups/group-records.store.ts";
 import { restoreLabel } from "../../labels/labels.store.ts";
 import { addMember } from "../../members/members.store.ts";
-import { removePolicy as removePreheatPolicy, savePolicy as savePreheatPolicy } from "../../preheat/policies.ts";
+import {
+  removePolicy as removePreheatPolicy,
+  savePolicy as savePreheatPolicy,
+} from "../../preheat/policies.ts";
 import { listPolicies as listPreheatPolicies } from "../../preheat/records.store.ts";
 import {
   findDeletedProject,
@@ -27,7 +30,10 @@ import {
 import { insertProject } from "../../projects/project-creation.store.ts";
 import { findProject, findProjectById, type Project } from "../../projects/projects.store.ts";
 import { addQuota } from "../../quotas/quotas.store.ts";
-import { removePolicy as removeRetentionPolicy, savePolicy as saveRetentionPolicy } from "../../retention/policies.ts";
+import {
+  removePolicy as removeRetentionPolicy,
+  savePolicy as saveRetentionPolicy,
+} from "../../retention/policies.ts";
 import { findPolicy } from "../../retention/records.store.ts";
 import { findUserById } from "../../users/users.store.ts";
 import { savePolicy as saveWebhook } from "../../webhooks/policies.store.ts";
