@@ -255,13 +255,15 @@ scenario(
 scenario(
   "PD continues after a registry of 0.6.0, one life time after the upgrade",
   async (world) => {
-    const round = async () => {
+    const round = async (ttl = 900n) => {
       const target = await world.ago(11 * minute);
-      await world.hold("sampan-gc-660s", target, 900n);
+      await world.hold("sampan-gc-660s", target, ttl);
       await world.pd.AdvanceTxnSafePoint({ header: world.header, target });
     };
-    await round();
     await world.pass(life);
+    // The registry's service safe point has expired, and 0.6.0 would not have deleted it.
+    await round(1n);
+    await world.pass(2_000);
     await world.upgrade();
     assert.equal((await world.status()).pause, "first-period");
     await round();
