@@ -34,7 +34,7 @@ test("the rules see what they ban", () => {
   assert.deepEqual(findings(file, "f(Date.now()); // tidy: shows the exception"), []);
   const raw = "transaction.put(notes.key(id), bytes);";
   assert.equal(findings("packages/registry/src/features/notes/notes.store.ts", raw).length, 1);
-  assert.deepEqual(findings("packages/registry/src/features/backup/restore.store.ts", raw), []);
+  assert.deepEqual(findings("packages/registry/src/recovery/backup/restore.store.ts", raw), []);
 });
 
 test("files are short, and start by saying what they are for", () => {

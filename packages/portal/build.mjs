@@ -48,10 +48,10 @@ if (!existsSync(stampFile) || readFileSync(stampFile, "utf8") !== stamp) {
 function hashSources() {
   const files = [
     ...["index.html", "build.mjs", "../../package-lock.json"].map((name) => join(root, name)),
-    join(root, "../registry/src/public/api.ts"),
-    join(root, "../registry/src/core/doublestar.ts"),
+    join(root, "../registry/src/api.ts"),
+    join(root, "../registry/src/base/core/doublestar.ts"),
     ...filesBelow(join(root, "src")),
-    ...filesBelow(join(root, "../registry/src/schema")),
+    ...filesBelow(join(root, "../registry/src/base/schema")),
   ];
   const hash = createHash("sha256");
   for (const file of files) hash.update(file.slice(root.length)).update(readFileSync(file));

@@ -14,7 +14,7 @@ export const entryPoints = {
   "feed-worker": "scanner/dist/feed/convert-worker.js",
   "download-worker": "p2p/dist/source/threads/worker.js",
   // For tools/test-runner/cheap-hashes.cjs.
-  "scrypt-costs": "registry/dist/auth/passwords/scrypt-costs.js",
+  "scrypt-costs": "registry/dist/access/auth/passwords/scrypt-costs.js",
 };
 
 /** A `require` loads these on first use. The bundler itself splits the code only at an `import()`. */

@@ -30,11 +30,11 @@ const sim = "nice -n 19 npm run --silent sim --";
 /** The registry tests that depend on the store run again on a store node, through TiKV's protocol. */
 const storeDependentTests = [
   "registry/src/registry.test",
-  "registry/src/distribution/conformance",
-  "registry/src/distribution/races",
-  "registry/src/distribution/artifacts",
-  "registry/src/events/purge",
-  "registry/src/features/tag-history",
+  "registry/src/content/distribution/conformance",
+  "registry/src/content/distribution/races",
+  "registry/src/content/distribution/artifacts",
+  "registry/src/base/events/purge",
+  "registry/src/content/tag-history",
 ].join(" ");
 
 /** These use RocksDB, or Node's TLS, HTTP/2, worker threads or test runner. */
@@ -147,7 +147,7 @@ const suites = [
   {
     name: "postgres",
     command: "npm run --silent postgres --",
-    ci: "registry/src/distribution/races registry/src/features/tag-history",
+    ci: "registry/src/content/distribution/races registry/src/content/tag-history",
     soak: "packages/registry",
     // Also runs the previous release beside this code, on one database and one bucket, and fails
     // each call of a start, a reconnection and a failover in turn.
@@ -290,7 +290,7 @@ const suites = [
     command: `npm test -- ${storeDependentTests}`,
     environment: { SAMPAN_TEST_STORE: "cluster" },
     after: [],
-    soak: "registry/src/features/trash",
+    soak: "registry/src/projects/undo",
   },
   // The OCI conformance suite is built from its Go module, and skipped if Go is not installed.
   {

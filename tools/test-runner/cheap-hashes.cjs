@@ -3,7 +3,7 @@
 
 "use strict";
 
-require("../../packages/registry/dist/auth/passwords/scrypt-costs.js").useCheapHashesForTests();
+require("../../packages/registry/dist/access/auth/passwords/scrypt-costs.js").useCheapHashesForTests();
 
 // The bundle has its own copy of the module.
 const bundled = `${__dirname}/../../packages/cli/build/bundle/scrypt-costs.js`;

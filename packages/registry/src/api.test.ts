@@ -1,9 +1,8 @@
 import { deepEqual, ok, throws } from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import test from "node:test";
-import { reply, route } from "../management/route.ts";
-import { routes } from "../management/testing/routes.ts";
-import { apiBase } from "../schema/index.ts";
+import { reply, route } from "./access/api/route.ts";
+import { routes } from "./access/api/testing/routes.ts";
 import {
   type Endpoint,
   InvalidNameError,
@@ -11,17 +10,18 @@ import {
   type RequestOf,
   requestLine,
 } from "./api.ts";
+import { apiBase } from "./base/schema/index.ts";
 
 test("the clients' types cover every file that declares routes", () => {
-  const source = new URL("../../src/", import.meta.url);
+  const source = new URL("../src/", import.meta.url);
   const textOf = (path: string) => readFileSync(new URL(path, source), "utf8");
-  const listed = textOf("public/api.ts");
+  const listed = textOf("api.ts");
   const declaring = readdirSync(source, { recursive: true, encoding: "utf8" }).filter(
     (path) => path.endsWith(".api.ts") && /\b(route|systemJobRoutes)\(\{/.test(textOf(path)),
   );
   ok(declaring.length > 50);
   const missing = declaring.filter((path) => !listed.includes(`"../${path}"`));
-  deepEqual(missing, ["features/charts/routes.api.ts"]);
+  deepEqual(missing, ["delivery/charts/routes.api.ts"]);
 });
 
 test("an endpoint leads to its route", () => {

@@ -6,10 +6,10 @@ import { IoError } from "@sampan/env";
 import { createNodeEnv } from "@sampan/env/node";
 import { checkFaults, hurried } from "@sampan/oci/testing";
 import { ScanError } from "@sampan/scanner/model";
-import { createIssuers } from "./features/oidc/issuers.ts";
-import { createExternalProvider } from "./features/preheat/external-provider.ts";
-import { AdapterClient } from "./features/scanners/adapter-client.ts";
-import { post } from "./features/webhooks/request.ts";
+import { createIssuers } from "./access/oidc/issuers.ts";
+import { createExternalProvider } from "./delivery/preheat/external-provider.ts";
+import { post } from "./delivery/webhooks/request.ts";
+import { AdapterClient } from "./security/scanners/adapter-client.ts";
 
 const env = hurried(createNodeEnv({ service: "test", log: { level: "error", format: "json" } }));
 

@@ -4,16 +4,11 @@ import assert from "node:assert/strict";
 import { setMaxListeners } from "node:events";
 import { test } from "node:test";
 import { trustedTime } from "@sampan/env";
-import { createMemoryBlobs } from "./blobs/memory.ts";
-import { listWork } from "./content/gc/work-queue.ts";
-import { deleteArtifact } from "./features/artifacts/deletion/artifact-removal.store.ts";
-import { lostCommits } from "./features/lost-commits/lost-commits.health.ts";
-import { listOldestEntries } from "./features/trash/entries/search.store.ts";
-import { saveTrashSettings } from "./features/trash/period/period.store.ts";
-import { startExecution } from "./jobs/executions.ts";
-import { type Attributes, jobTasks } from "./jobs/records.store.ts";
-import { registryIsCopy } from "./meta/hold.health.ts";
-import { reasonKinds, setHold } from "./meta/testing/holds.ts";
+import { createMemoryBlobs } from "./base/blobs/memory.ts";
+import { startExecution } from "./base/jobs/executions.ts";
+import { type Attributes, jobTasks } from "./base/jobs/records.store.ts";
+import { registryIsCopy } from "./base/meta/hold.health.ts";
+import { reasonKinds, setHold } from "./base/meta/testing/holds.ts";
 import {
   digestOf,
   type MetaWorld,
@@ -23,7 +18,12 @@ import {
   uploadBlobs,
   value,
   withMeta,
-} from "./meta/testing/meta-world.ts";
+} from "./base/meta/testing/meta-world.ts";
+import { deleteArtifact } from "./content/artifacts/deletion/artifact-removal.store.ts";
+import { listWork } from "./content/gc/work-queue.ts";
+import { listOldestEntries } from "./content/trash/entries/search.store.ts";
+import { saveTrashSettings } from "./content/trash/period/period.store.ts";
+import { lostCommits } from "./recovery/lost-commits/lost-commits.health.ts";
 import { createRegistry } from "./registry.ts";
 
 const original = { repository: "library/app", digest: digestOf("none"), projectId: 1 };

@@ -5,10 +5,10 @@ import { setMaxListeners } from "node:events";
 import { test } from "node:test";
 import type { Clock } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
-import { createMemoryBlobs } from "./blobs/memory.ts";
-import { overriding } from "./blobs/overriding.ts";
-import { setSchedule } from "./jobs/schedules.ts";
-import { value, withMeta } from "./meta/testing/meta-world.ts";
+import { createMemoryBlobs } from "./base/blobs/memory.ts";
+import { overriding } from "./base/blobs/overriding.ts";
+import { setSchedule } from "./base/jobs/schedules.ts";
+import { value, withMeta } from "./base/meta/testing/meta-world.ts";
 import { createRegistry } from "./registry.ts";
 
 const tripMs = 20;

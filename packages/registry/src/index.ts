@@ -1,10 +1,23 @@
 // The package's main entry point, for servers.
 
-export { initialise, resetPassword } from "./auth/first-start.ts";
-export type { PieceLists } from "./distribution/piece-hashing.ts";
-export type { ReferenceClock } from "./features/clocks/index.ts";
-export { type Arrival, searchForOriginal } from "./features/copies/index.ts";
-export { createRegistrySeries, createSharedHistory } from "./features/history/index.ts";
+export { createAccessLog } from "./base/http/access-log.ts";
+export { clientAddressOf } from "./base/http/forwarding.ts";
+export type { Network } from "./base/http/networks.ts";
+export { RequestOutcomes, type Tallies } from "./base/http/outcomes.ts";
+export type { RequestCounts } from "./base/http/request-totals.ts";
+export {
+  createHttpServer,
+  createHttpsServer,
+  type HttpHandler,
+  type HttpServerOptions,
+  type KeyPair,
+  replaceKeyPair,
+} from "./base/http/server.ts";
+export { pathOf } from "./base/http/target.ts";
+export { scaleCaches } from "./base/meta/cache-limit.ts";
+export type { PieceLists } from "./content/distribution/piece-hashing.ts";
+export type { PreheatOrder, PreheatProgress, PreheatSwarm } from "./delivery/preheat/feature.ts";
+export { createRegistrySeries, createSharedHistory } from "./operation/history/feature.ts";
 export type {
   KvReport,
   KvSource,
@@ -13,32 +26,19 @@ export type {
   StoreFailure,
   StoreResult,
   StoreSource,
-} from "./features/infrastructure/index.ts";
-export { createSwarmKeys } from "./features/infrastructure/swarm-ca.ts";
+} from "./operation/infrastructure/feature.ts";
+export { createSwarmKeys } from "./operation/infrastructure/swarm-ca.ts";
 export {
   checkMasterKey,
   createMasterKeys,
   type MasterKeys,
   protectKeys,
   type SwarmKeys,
-} from "./features/keys/index.ts";
-export type { PreheatOrder, PreheatProgress, PreheatSwarm } from "./features/preheat/index.ts";
-export { refuseOldRegistries } from "./features/system/versions.ts";
-export { createAccessLog } from "./http/access-log.ts";
-export { clientAddressOf } from "./http/forwarding.ts";
-export type { Network } from "./http/networks.ts";
-export { RequestOutcomes, type Tallies } from "./http/outcomes.ts";
-export type { RequestCounts } from "./http/request-totals.ts";
-export {
-  createHttpServer,
-  createHttpsServer,
-  type HttpHandler,
-  type HttpServerOptions,
-  type KeyPair,
-  replaceKeyPair,
-} from "./http/server.ts";
-export { pathOf } from "./http/target.ts";
-export { scaleCaches } from "./meta/cache-limit.ts";
+} from "./operation/keys/feature.ts";
+export { initialise, resetPassword } from "./operation/startup/first-start.ts";
+export { refuseOldRegistries } from "./operation/system/versions.ts";
+export type { ReferenceClock } from "./recovery/clocks/feature.ts";
+export { type Arrival, searchForOriginal } from "./recovery/copies/feature.ts";
 export {
   createRegistry,
   type Registry,

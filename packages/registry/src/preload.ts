@@ -1,10 +1,10 @@
 // Loads the parts of retention, restores and the proxy cache that a registry loads on first use. A simulation
 // imports this first, because reading a module takes real time and a seed would not replay.
 
-import "../features/proxy-cache/proxy-cache.api.ts";
-import "../features/retention/execution.job.ts";
-import "../features/trash/plans/deletions.store.ts";
-import "../features/trash/plans/restore.job.ts";
-import "../features/trash/projects/revival.ts";
-import "../features/trash/restore/artifact.ts";
-import "../features/trash/restore/warnings.ts";
+import "./remote/proxy-cache/proxy-cache.api.ts";
+import "./delivery/retention/execution.job.ts";
+import "./projects/undo/plans/deletions.store.ts";
+import "./projects/undo/plans/restore.job.ts";
+import "./projects/undo/projects/revival.ts";
+import "./projects/undo/restore/artifact.ts";
+import "./projects/undo/restore/warnings.ts";

@@ -10,13 +10,13 @@ import { createNodeEnv } from "@sampan/env/node";
 import { openTestStore } from "@sampan/kv/client/testing";
 import { createMemoryEngine } from "@sampan/kv/engine/memory";
 import { computeDigest } from "@sampan/oci/model";
-import { createMemoryBlobs } from "./blobs/memory.ts";
+import { createMemoryBlobs } from "./base/blobs/memory.ts";
 import {
   createHttpClient,
   errorCodes,
   type HttpClient,
   jsonOf,
-} from "./distribution/testing/http-client.ts";
+} from "./content/distribution/testing/http-client.ts";
 import { createHttpServer, initialise } from "./index.ts";
 import { createRegistry } from "./registry.ts";
 

@@ -14,69 +14,72 @@ import type { BackupSource } from "@sampan/backup/source";
 import type { Env } from "@sampan/env";
 import { bindChecks } from "@sampan/env/health";
 import type { LongSnapshots, Store } from "@sampan/kv/txn";
-import { createManagement, type Management } from "./api-server.ts";
-import { type Auth, createAuth } from "./auth/auth.ts";
-import type { BlobStore } from "./blobs/blobs.ts";
-import type { BlobCacheOptions } from "./blobs/cache/cache.ts";
-import type { ContentFeature } from "./content/feature.ts";
+import type { Feature } from "./access/api/feature.ts";
+import { type Auth, createAuth } from "./access/auth/auth.ts";
+import { createAccessFeatures } from "./access/features.ts";
+import { createLazyRuleMatcher } from "./access/workload-identity/feature.ts";
+import type { BlobStore } from "./base/blobs/blobs.ts";
+import type { BlobCacheOptions } from "./base/blobs/cache/cache.ts";
+import { createEventConsumers } from "./base/events/consumer.ts";
+import { createSequencer } from "./base/events/sequencer.ts";
+import { createOriginOf } from "./base/http/origin.ts";
+import { RequestOutcomes } from "./base/http/outcomes.ts";
+import { pathOf } from "./base/http/target.ts";
+import { createJobWorker } from "./base/jobs/worker.ts";
+import { HoldWatch } from "./base/meta/hold-watch.ts";
+import { LoopRunner } from "./base/meta/loop-runner.ts";
+import type { ContentFeature } from "./content/content-feature.ts";
+import type { ListReclaimable } from "./content/damage/reclaimable.ts";
+import {
+  createDistributionServices,
+  type DistributionServices,
+} from "./content/distribution/create.ts";
+import type { Distribution } from "./content/distribution/distribution.ts";
+import type { PieceLists } from "./content/distribution/piece-hashing.ts";
+import { createPullPolicy } from "./content/distribution/pull-policy.ts";
+import { listIdleUploads } from "./content/distribution/uploads/sweep.ts";
+import { createContentArea } from "./content/features.ts";
+import { type ConversionDeps, listUnusedCopies } from "./content/lazy-pull/feature.ts";
+import { createPullsFeature } from "./content/pulls/feature.ts";
 import type { OpenLocalRepository } from "./content/repositories/local-repository.ts";
-import { createDistributionServices, type DistributionServices } from "./distribution/create.ts";
-import type { Distribution } from "./distribution/distribution.ts";
-import type { PieceLists } from "./distribution/piece-hashing.ts";
-import { createPullPolicy } from "./distribution/pull-policy.ts";
-import { listIdleUploads } from "./distribution/uploads/sweep.ts";
-import { createEventConsumers } from "./events/consumer.ts";
-import { createSequencer } from "./events/sequencer.ts";
-import type { AdvisoryOptions } from "./features/advisories/advisories.job.ts";
-import { createAccessFeatures } from "./features/areas/access.ts";
-import { createContentArea } from "./features/areas/content.ts";
-import { createDeliveryFeatures } from "./features/areas/delivery.ts";
+import { createDiskGuardFeature } from "./content/trash/feature.ts";
+import { createDeliveryFeatures } from "./delivery/features.ts";
+import type { PreheatSwarm } from "./delivery/preheat/feature.ts";
+import type { RetentionDeps } from "./delivery/retention/feature.ts";
+import type { WebhookOptions } from "./delivery/webhooks/feature.ts";
+import { createManagement, type Management } from "./operation/api-server.ts";
 import {
   createOperationFeatures,
   type OperationDeps,
   type OperationHost,
-} from "./features/areas/operation.ts";
-import { createProjectFeatures } from "./features/areas/projects.ts";
-import { createRecoveryFeatures } from "./features/areas/recovery.ts";
-import { createRemoteArea } from "./features/areas/remote.ts";
-import { createSecurityArea, type SecurityArea } from "./features/areas/security.ts";
-import { type BackupHost, createBackupFeature } from "./features/backup/index.ts";
-import type { ReferenceClock } from "./features/clocks/index.ts";
-import { createPurgeGate } from "./features/comparison/index.ts";
-import { createHarborMetrics } from "./features/harbor-metrics/index.ts";
-import { type HealthOptions, storeNotReady } from "./features/health/index.ts";
-import type { MasterKeys } from "./features/keys/index.ts";
-import { findExcludingPolicy } from "./features/labels/excluding-policies.store.ts";
-import { type ConversionDeps, listUnusedCopies } from "./features/lazy-pull/index.ts";
-import type { PreheatSwarm } from "./features/preheat/index.ts";
+} from "./operation/features.ts";
+import { createHarborMetrics } from "./operation/harbor-metrics/feature.ts";
+import { type HealthOptions, storeNotReady } from "./operation/health/feature.ts";
+import type { MasterKeys } from "./operation/keys/feature.ts";
+import { createPortal } from "./operation/portal.ts";
+import { createMigrationLoop } from "./operation/system/migrations.job.ts";
+import { createProjectFeatures } from "./projects/features.ts";
+import { createProjectWithDefaults } from "./projects/system-policy/defaults.ts";
+import { type BackupHost, createBackupFeature } from "./recovery/backup/feature.ts";
+import type { ReferenceClock } from "./recovery/clocks/feature.ts";
+import { createPurgeGate } from "./recovery/comparison/feature.ts";
+import { createRecoveryFeatures } from "./recovery/features.ts";
+import { openRecovery } from "./recovery/open.ts";
+import type { Renewable, Renewing } from "./recovery/renewal.ts";
+import { createRemoteArea } from "./remote/features.ts";
 import {
   createProxyCacheFeature,
   createUpstreamsFeature,
   type ProxyCacheOptions,
-} from "./features/proxy-cache/index.ts";
-import { createPullsFeature } from "./features/pulls/index.ts";
-import { openRecovery } from "./features/recovery/index.ts";
-import type { Renewable, Renewing } from "./features/recovery/renewal.ts";
-import { type Connect, createConnect } from "./features/registries/connection.ts";
-import type { Replication } from "./features/replication/replication.ts";
-import type { ReplicationDeps } from "./features/replication/transfer/sides.ts";
-import type { RetentionDeps } from "./features/retention/index.ts";
-import { createNameRouting } from "./features/routing/index.ts";
-import { denyRepositoryName } from "./features/routing/refusals.api.ts";
-import type { ListReclaimable } from "./features/storage/reclaimable.ts";
-import { createMigrationLoop } from "./features/system/migrations.job.ts";
-import { createProjectWithDefaults } from "./features/system-policy/defaults.ts";
-import { createDiskGuardFeature } from "./features/trash/index.ts";
-import type { WebhookOptions } from "./features/webhooks/index.ts";
-import { createLazyRuleMatcher } from "./features/workload-identity/index.ts";
-import { createOriginOf } from "./http/origin.ts";
-import { RequestOutcomes } from "./http/outcomes.ts";
-import { pathOf } from "./http/target.ts";
-import { createJobWorker } from "./jobs/worker.ts";
-import type { Feature } from "./management/feature.ts";
-import { HoldWatch } from "./meta/hold-watch.ts";
-import { LoopRunner } from "./meta/loop-runner.ts";
-import { createPortal } from "./portal.ts";
+} from "./remote/proxy-cache/feature.ts";
+import { type Connect, createConnect } from "./remote/registries/connection.ts";
+import { findExcludingPolicy } from "./remote/replication/policies/excluding-policies.store.ts";
+import type { Replication } from "./remote/replication/replication.ts";
+import type { ReplicationDeps } from "./remote/replication/transfer/sides.ts";
+import { createNameRouting } from "./remote/routing/feature.ts";
+import { denyRepositoryName } from "./remote/routing/refusals.api.ts";
+import type { AdvisoryOptions } from "./security/advisories/advisories.job.ts";
+import { createSecurityArea, type SecurityArea } from "./security/features.ts";
 
 export interface RegistryDeps extends OperationHost, Pick<ConversionDeps, "convertLayer"> {
   readonly store: Store & Partial<LongSnapshots>;
@@ -112,7 +115,7 @@ export interface RegistryOptions
   readonly loginRecheckMs?: number;
   /** An upload that receives no data for this long is discarded. */
   readonly uploadExpiryMs: number;
-  /** The grace period before unreferenced content is deleted (features/gc/collect.job.ts). */
+  /** The grace period before unreferenced content is deleted (content/gc/collect.job.ts). */
   readonly graceMs: number;
   /** Names this process among those that share the store; unique, and the same after a restart. */
   readonly instance: string;

@@ -10,10 +10,10 @@ import { openEmbeddedStore } from "@sampan/kv/embedded";
 import { createMemoryEngine } from "@sampan/kv/engine/memory";
 import type { Reader, Store } from "@sampan/kv/txn";
 import { computeDigest } from "@sampan/oci/model";
-import { createMemoryBlobs } from "./blobs/memory.ts";
-import { overriding } from "./blobs/overriding.ts";
-import { manifestOf, ociManifest } from "./distribution/testing/registry-world.ts";
-import { install } from "./features/system/installation.store.ts";
+import { createMemoryBlobs } from "./base/blobs/memory.ts";
+import { overriding } from "./base/blobs/overriding.ts";
+import { manifestOf, ociManifest } from "./content/distribution/testing/registry-world.ts";
+import { install } from "./operation/startup/installation.store.ts";
 import { createRegistry } from "./registry.ts";
 
 const noCounts = { gets: 0, scans: 0, rows: 0, writes: 0, commits: 0 };

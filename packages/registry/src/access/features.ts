@@ -2,19 +2,19 @@
 
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { Feature } from "../../management/feature.ts";
-import { createAccessReportFeature } from "../access-report/index.ts";
-import { createAccountImportFeature } from "../account-import/index.ts";
-import { createGroupsFeature } from "../groups/index.ts";
-import { createLdapFeature } from "../ldap/index.ts";
-import { createLoginsFeature } from "../logins/index.ts";
-import { createMembersFeature } from "../members/index.ts";
-import { createOidcFeature } from "../oidc/index.ts";
-import { createRobotsFeature } from "../robots/index.ts";
-import { createRolesFeature } from "../roles/index.ts";
-import { createSecondFactorFeature } from "../second-factor/index.ts";
-import { createUsersFeature } from "../users/index.ts";
-import { createWorkloadIdentityFeature } from "../workload-identity/index.ts";
+import { createAccessReportFeature } from "./access-report/feature.ts";
+import { createAccountImportFeature } from "./account-import/feature.ts";
+import type { Feature } from "./api/feature.ts";
+import { createGroupsFeature } from "./groups/feature.ts";
+import { createLdapFeature } from "./ldap/feature.ts";
+import { createLoginsFeature } from "./logins/feature.ts";
+import { createMembersFeature } from "./members/feature.ts";
+import { createOidcFeature } from "./oidc/feature.ts";
+import { createRobotsFeature } from "./robots/feature.ts";
+import { createRolesFeature } from "./roles/feature.ts";
+import { createSecondFactorFeature } from "./second-factor/feature.ts";
+import { createUsersFeature } from "./users/feature.ts";
+import { createWorkloadIdentityFeature } from "./workload-identity/feature.ts";
 
 export function createAccessFeatures(env: Env, deps: { readonly store: Store }): Feature[] {
   return [

@@ -1,8 +1,8 @@
 // What a feature can add to the handling of content.
 
-import type { PullCheck } from "../auth/permissions/pull-check.ts";
-import type { RepairSource } from "../features/storage/repair-source.ts";
-import type { Feature } from "../management/feature.ts";
+import type { Feature } from "../access/api/feature.ts";
+import type { RepairSource } from "./damage/repair-source.ts";
+import type { PullCheck } from "./distribution/pull-check.ts";
 
 export interface ContentFeature extends Feature {
   /** Checks before a manifest is served. They run in the order of the features. */

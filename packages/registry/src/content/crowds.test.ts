@@ -4,11 +4,11 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import type { Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { ProjectName } from "../core/project-name.ts";
-import { addMember } from "../features/members/members.store.ts";
-import { createUser } from "../features/users/users.store.ts";
-import { startExecution } from "../jobs/executions.ts";
-import { setSchedule } from "../jobs/schedules.ts";
+import { addMember } from "../access/members/members.store.ts";
+import { createUser } from "../access/users/users.store.ts";
+import type { ProjectName } from "../base/core/project-name.ts";
+import { startExecution } from "../base/jobs/executions.ts";
+import { setSchedule } from "../base/jobs/schedules.ts";
 import {
   nowMs,
   pushImage,
@@ -20,7 +20,7 @@ import {
   testIndex,
   value,
   withMeta,
-} from "../meta/testing/meta-world.ts";
+} from "../base/meta/testing/meta-world.ts";
 import { deleteManifest, deleteTag } from "./manifests/manifest-removal.ts";
 import { createTag } from "./tags/tag-creation.ts";
 

@@ -1,19 +1,19 @@
 // The features of the content area, except those that /v2/ itself needs: pulls and the guard of the disk.
 
 import type { Env } from "@sampan/env";
-import type { ContentFeature } from "../../content/feature.ts";
-import { type ArtifactsDeps, createArtifactsFeature } from "../artifacts/index.ts";
-import type { ListIndex } from "../artifacts/list-index/list-index.job.ts";
-import type { CollectorOptions } from "../gc/collect.job.ts";
-import { createGcFeature } from "../gc/index.ts";
-import { createImmutabilityFeature } from "../immutability/index.ts";
-import { createLabelsFeature } from "../labels/index.ts";
-import type { LabelDeps } from "../labels/labels.api.ts";
-import { createLazyPullFeature } from "../lazy-pull/index.ts";
-import type { ReconversionDeps } from "../lazy-pull/reconversion.ts";
-import { createQuotasFeature } from "../quotas/index.ts";
-import { createTagHistoryFeature } from "../tag-history/index.ts";
-import { createTrashFeature } from "../trash/index.ts";
+import { type ArtifactsDeps, createArtifactsFeature } from "./artifacts/feature.ts";
+import type { ListIndex } from "./artifacts/list-index/list-index.job.ts";
+import type { ContentFeature } from "./content-feature.ts";
+import type { CollectorOptions } from "./gc/collect.job.ts";
+import { createGcFeature } from "./gc/feature.ts";
+import { createImmutabilityFeature } from "./immutability/feature.ts";
+import { createLabelsFeature } from "./labels/feature.ts";
+import type { LabelDeps } from "./labels/labels.api.ts";
+import { createLazyPullFeature } from "./lazy-pull/feature.ts";
+import type { ReconversionDeps } from "./lazy-pull/reconversion.ts";
+import { createQuotasFeature } from "./quotas/feature.ts";
+import { createTagHistoryFeature } from "./tag-history/feature.ts";
+import { createTrashFeature } from "./trash/feature.ts";
 
 export type ContentDeps = ArtifactsDeps & LabelDeps & ReconversionDeps;
 

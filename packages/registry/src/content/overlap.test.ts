@@ -6,17 +6,9 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import type { Env, Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { ProjectName } from "../core/project-name.ts";
-import { setDescription } from "../features/artifacts/repositories/repository-descriptions.store.ts";
-import { addArtifactLabel } from "../features/labels/artifact-labels.store.ts";
-import { createLabel, deleteLabel } from "../features/labels/labels.store.ts";
-import { createProject } from "../features/projects/project-creation.store.ts";
-import { deleteProject } from "../features/projects/project-removal.store.ts";
-import { changeProject } from "../features/projects/projects.store.ts";
-import { deleteRepository } from "../features/projects/repository-deletion.store.ts";
-import { addPulls } from "../features/pulls/pulls.store.ts";
-import { brokenInvariants } from "../meta/testing/invariants.ts";
-import type { MetaWorld, TestManifest } from "../meta/testing/meta-world.ts";
+import type { ProjectName } from "../base/core/project-name.ts";
+import { brokenInvariants } from "../base/meta/testing/invariants.ts";
+import type { MetaWorld, TestManifest } from "../base/meta/testing/meta-world.ts";
 import {
   isStored,
   location,
@@ -31,9 +23,17 @@ import {
   uploadBlobs,
   value,
   withMeta,
-} from "../meta/testing/meta-world.ts";
+} from "../base/meta/testing/meta-world.ts";
+import { changeProject } from "../base/settings/projects/projects.store.ts";
+import { createProject } from "../projects/lifecycle/project-creation.store.ts";
+import { deleteProject } from "../projects/lifecycle/project-removal.store.ts";
+import { setDescription } from "./artifacts/repositories/repository-descriptions.store.ts";
 import { commitBlob, deleteBlob, findBlob, mountBlob } from "./blobs/blob-links.ts";
+import { addArtifactLabel } from "./labels/artifact-labels.store.ts";
+import { createLabel, deleteLabel } from "./labels/labels.store.ts";
 import { deleteManifest, deleteTag } from "./manifests/manifest-removal.ts";
+import { addPulls } from "./pulls/pulls.store.ts";
+import { deleteRepository } from "./repositories/repository-deletion.store.ts";
 import { createTag } from "./tags/tag-creation.ts";
 
 const repo = repository("team/app");

@@ -4,12 +4,12 @@
 
 import type { Range, Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import type { ProjectName } from "../core/project-name.ts";
-import { byManifest, digest, fields, oneOf, repository } from "../meta/key-formats.ts";
-import { under } from "../meta/keys.ts";
-import { RecordReader, RecordWriter } from "../meta/record-bytes.ts";
-import { live, type RecordState, readState, writeState } from "../meta/record-state.ts";
-import { empty, table } from "../meta/table.ts";
+import type { ProjectName } from "../base/core/project-name.ts";
+import { byManifest, digest, fields, oneOf, repository } from "../base/meta/key-formats.ts";
+import { under } from "../base/meta/keys.ts";
+import { RecordReader, RecordWriter } from "../base/meta/record-bytes.ts";
+import { live, type RecordState, readState, writeState } from "../base/meta/record-state.ts";
+import { empty, table } from "../base/meta/table.ts";
 
 export interface BlobLinkRecord {
   readonly state: RecordState;

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import test from "node:test";
-import { lastNumbers, nextNumber } from "../meta/settings.ts";
-import { brokenInvariants } from "../meta/testing/invariants.ts";
+import { lastNumbers, nextNumber } from "../base/meta/settings.ts";
+import { brokenInvariants } from "../base/meta/testing/invariants.ts";
 import {
   digestOf,
   location,
@@ -11,8 +11,8 @@ import {
   repository,
   value,
   withMeta,
-} from "../meta/testing/meta-world.ts";
-import { damageAndRepair } from "../meta/testing/repair.ts";
+} from "../base/meta/testing/meta-world.ts";
+import { damageAndRepair } from "../base/meta/testing/repair.ts";
 import { commitBlob, deleteBlob, listBlobRepositories } from "./blobs/blob-links.ts";
 import { findLocations, locationOwners } from "./blobs/locations.ts";
 import { referenceRows } from "./references.ts";

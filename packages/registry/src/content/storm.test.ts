@@ -7,13 +7,9 @@ import test from "node:test";
 import type { Random, Result } from "@sampan/env";
 import { strictStorm } from "@sampan/kv/txn/strict";
 import type { Digest } from "@sampan/oci/model";
-import type { ProjectName } from "../core/project-name.ts";
-import { createProject } from "../features/projects/project-creation.store.ts";
-import { deleteProject } from "../features/projects/project-removal.store.ts";
-import { findProject } from "../features/projects/projects.store.ts";
-import { deleteRepository } from "../features/projects/repository-deletion.store.ts";
-import { brokenInvariants, entriesOf } from "../meta/testing/invariants.ts";
-import type { MetaWorld, TestManifest } from "../meta/testing/meta-world.ts";
+import type { ProjectName } from "../base/core/project-name.ts";
+import { brokenInvariants, entriesOf } from "../base/meta/testing/invariants.ts";
+import type { MetaWorld, TestManifest } from "../base/meta/testing/meta-world.ts";
 import {
   isStored,
   location,
@@ -27,10 +23,14 @@ import {
   uploadBlobs,
   value,
   withMeta,
-} from "../meta/testing/meta-world.ts";
+} from "../base/meta/testing/meta-world.ts";
+import { findProject } from "../base/settings/projects/projects.store.ts";
+import { createProject } from "../projects/lifecycle/project-creation.store.ts";
+import { deleteProject } from "../projects/lifecycle/project-removal.store.ts";
 import { commitBlob, deleteBlob, findBlob, mountBlob } from "./blobs/blob-links.ts";
 import { deleteManifest, deleteTag } from "./manifests/manifest-removal.ts";
 import { findManifest } from "./manifests/manifests.ts";
+import { deleteRepository } from "./repositories/repository-deletion.store.ts";
 import { listTags } from "./tags/tags.ts";
 import { createUpload, deleteUpload } from "./uploads/uploads.ts";
 

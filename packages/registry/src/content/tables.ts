@@ -1,7 +1,7 @@
 // The records that go with a manifest. Their tables must be in this area, whichever area fills them.
 
-import * as contentTableFiles from "../features/areas/content-table-files.ts";
-import { cleanupOf, tablesIn } from "../meta/table-list.ts";
+import { cleanupOf, tablesIn } from "../base/meta/table-list.ts";
+import * as contentTableFiles from "./table-files.ts";
 
 export const contentTables = tablesIn(contentTableFiles);
 

@@ -1,12 +1,12 @@
 // The features of the delivery area.
 
 import type { Env } from "@sampan/env";
-import type { Feature } from "../../management/feature.ts";
-import type { ChartDeps } from "../charts/charts.api.ts";
-import { createChartsFeature } from "../charts/index.ts";
-import { createPreheatFeature, type PreheatFeatureDeps } from "../preheat/index.ts";
-import { createRetentionFeature, type RetentionDeps } from "../retention/index.ts";
-import { createWebhooksFeature, type WebhookOptions } from "../webhooks/index.ts";
+import type { Feature } from "../access/api/feature.ts";
+import type { ChartDeps } from "./charts/charts.api.ts";
+import { createChartsFeature } from "./charts/feature.ts";
+import { createPreheatFeature, type PreheatFeatureDeps } from "./preheat/feature.ts";
+import { createRetentionFeature, type RetentionDeps } from "./retention/feature.ts";
+import { createWebhooksFeature, type WebhookOptions } from "./webhooks/feature.ts";
 
 export function createDeliveryFeatures(
   env: Env,

@@ -3,12 +3,12 @@
 import assert from "node:assert/strict";
 import { mock } from "node:test";
 import { decodeJwt } from "jose";
-import { adminPassword, basic } from "./auth/testing/auth-world.ts";
-import { createSequencer } from "./events/sequencer.ts";
-import { admin, check, codeOf } from "./management/testing/api-world.ts";
-import { routes } from "./management/testing/routes.ts";
-import { runLoops } from "./meta/loop-runner.ts";
-import { pushImage, repository, testImage } from "./meta/testing/meta-world.ts";
+import { admin, check, codeOf } from "../access/api/testing/api-world.ts";
+import { routes } from "../access/api/testing/routes.ts";
+import { adminPassword, basic } from "../access/auth/testing/auth-world.ts";
+import { createSequencer } from "../base/events/sequencer.ts";
+import { runLoops } from "../base/meta/loop-runner.ts";
+import { pushImage, repository, testImage } from "../base/meta/testing/meta-world.ts";
 
 const projects = "/api/v2.0/projects";
 

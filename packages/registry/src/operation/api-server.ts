@@ -5,27 +5,15 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { type Env, err, errorMessage, ok, type Result } from "@sampan/env";
 import { memoryBudget } from "@sampan/env/memory";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
-import { noRepositories } from "./core/repository-limit.ts";
-import { decodeAgain } from "./features/artifacts/path-params.api.ts";
-import { withRecording } from "./features/audit/recording/recording.api.ts";
-import { salvageRecords } from "./features/damaged-records/salvage.api.ts";
-import { warnOfUnapplied } from "./features/system/unapplied.api.ts";
-import { noteUserOf } from "./http/access-log.ts";
-import { isCrossSite } from "./http/cross-site.ts";
-import { clientAddressOf } from "./http/forwarding.ts";
-import { createOriginOf } from "./http/origin.ts";
-import { messageIn, type RequestOutcomes, type Step } from "./http/outcomes.ts";
-import { pathOf } from "./http/target.ts";
-import { overloadMessage, type WriteAdmission } from "./http/write-admission.ts";
-import { createAllowedMethods } from "./management/allowed-methods.ts";
-import { denyAnonymous } from "./management/anonymous-access.ts";
-import { authorize } from "./management/authorization.ts";
-import { headersFor, identifyCaller } from "./management/caller.ts";
-import { failed, withCode } from "./management/failure.ts";
-import { openApiRoute } from "./management/openapi.ts";
-import { normalizePaging } from "./management/paging.ts";
-import { parseBoolean } from "./management/query.ts";
-import { ResponseLimits } from "./management/response-limits.ts";
+import { createAllowedMethods } from "../access/api/allowed-methods.ts";
+import { denyAnonymous } from "../access/api/anonymous-access.ts";
+import { authorize } from "../access/api/authorization.ts";
+import { headersFor, identifyCaller } from "../access/api/caller.ts";
+import { failed, withCode } from "../access/api/failure.ts";
+import { openApiRoute } from "../access/api/openapi.ts";
+import { normalizePaging } from "../access/api/paging.ts";
+import { parseBoolean } from "../access/api/query.ts";
+import { ResponseLimits } from "../access/api/response-limits.ts";
 import type {
   Admitted,
   AnyReply,
@@ -33,7 +21,7 @@ import type {
   ApiRequest,
   Context,
   Route,
-} from "./management/route.ts";
+} from "../access/api/route.ts";
 import {
   createRouter,
   isSearch,
@@ -41,8 +29,20 @@ import {
   routeOptionsOf,
   routerOptions,
   sendReply,
-} from "./management/router.ts";
-import { apiBase } from "./schema/index.ts";
+} from "../access/api/router.ts";
+import { noRepositories } from "../base/core/repository-limit.ts";
+import { noteUserOf } from "../base/http/access-log.ts";
+import { isCrossSite } from "../base/http/cross-site.ts";
+import { clientAddressOf } from "../base/http/forwarding.ts";
+import { createOriginOf } from "../base/http/origin.ts";
+import { messageIn, type RequestOutcomes, type Step } from "../base/http/outcomes.ts";
+import { pathOf } from "../base/http/target.ts";
+import { overloadMessage, type WriteAdmission } from "../base/http/write-admission.ts";
+import { apiBase } from "../base/schema/index.ts";
+import { decodeAgain } from "../content/artifacts/path-params.api.ts";
+import { withRecording } from "./audit/recording/recording.api.ts";
+import { salvageRecords } from "./damaged-records/salvage.api.ts";
+import { warnOfUnapplied } from "./system/unapplied.api.ts";
 
 export interface Management {
   /** Resolves when the routes are compiled. Do not call `routing` before that. */

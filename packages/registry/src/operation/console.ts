@@ -5,17 +5,9 @@ import type { ServerResponse } from "node:http";
 import type { Env, Timer } from "@sampan/env";
 import { RateLimiter } from "@sampan/env/async";
 import { memoryBudget } from "@sampan/env/memory";
-import { noRepositories } from "./core/repository-limit.ts";
-import {
-  absent,
-  createInfrastructureFeature,
-  type Infrastructure,
-} from "./features/infrastructure/index.ts";
-import { cacheReports, type ReadReport } from "./features/infrastructure/report-cache.ts";
-import { pathOf } from "./http/target.ts";
-import { failed } from "./management/failure.ts";
-import { normalizePaging } from "./management/paging.ts";
-import { ResponseLimits } from "./management/response-limits.ts";
+import { failed } from "../access/api/failure.ts";
+import { normalizePaging } from "../access/api/paging.ts";
+import { ResponseLimits } from "../access/api/response-limits.ts";
 import {
   type ApiRequest,
   type Context,
@@ -23,10 +15,23 @@ import {
   reply,
   route,
   withDeps,
-} from "./management/route.ts";
-import { createRouter, reserved, routeOptionsOf, sendReply } from "./management/router.ts";
+} from "../access/api/route.ts";
+import { createRouter, reserved, routeOptionsOf, sendReply } from "../access/api/router.ts";
+import { noRepositories } from "../base/core/repository-limit.ts";
+import { pathOf } from "../base/http/target.ts";
+import {
+  type ApiHealthReport,
+  apiBase,
+  healthPath,
+  healthReportSchema,
+} from "../base/schema/index.ts";
+import {
+  absent,
+  createInfrastructureFeature,
+  type Infrastructure,
+} from "./infrastructure/feature.ts";
+import { cacheReports, type ReadReport } from "./infrastructure/report-cache.ts";
 import { createPortal, type PortalHandler, sendJsonError } from "./portal.ts";
-import { type ApiHealthReport, apiBase, healthPath, healthReportSchema } from "./schema/index.ts";
 
 export type ConsolePart = "supernode" | "store";
 

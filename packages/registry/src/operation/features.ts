@@ -2,26 +2,26 @@
 
 import type { Env } from "@sampan/env";
 import { bindChecks, type HealthCheck } from "@sampan/env/health";
-import type { ContentFeature } from "../../content/feature.ts";
-import { eventLogStuck } from "../../events/events.health.ts";
-import type { RequestOutcomes } from "../../http/outcomes.ts";
-import type { Feature } from "../../management/feature.ts";
-import { registryIsCopy } from "../../meta/hold.health.ts";
-import type { LoopRunner } from "../../meta/loop-runner.ts";
-import { createLoopChecks } from "../../meta/loops.health.ts";
-import { createAuditFeature } from "../audit/index.ts";
-import { createConfigurationFeature } from "../configuration/index.ts";
-import { createHealthFeature, type DiagnosisDeps, type HealthOptions } from "../health/index.ts";
-import { createInfrastructureFeature, type Infrastructure } from "../infrastructure/index.ts";
-import { createJobChecks } from "../job-health/index.ts";
-import { createKeysFeature } from "../keys/index.ts";
-import type { SwarmKeys } from "../keys/swarm-keys.ts";
-import type { StoreCheckDeps, StoreCheckOptions } from "../storage/check.ts";
-import { createScrubFeature, createStorageFeature } from "../storage/index.ts";
-import { createSwarmActionsFeature, type JobPorts } from "../swarm-actions/index.ts";
-import { createSystemFeature } from "../system/index.ts";
-import type { SystemDeps } from "../system/system.api.ts";
-import { hasHealthWebhook } from "../webhooks/index.ts";
+import type { Feature } from "../access/api/feature.ts";
+import type { SwarmKeys } from "../access/keys/swarm-keys.ts";
+import { eventLogStuck } from "../base/events/events.health.ts";
+import type { RequestOutcomes } from "../base/http/outcomes.ts";
+import { registryIsCopy } from "../base/meta/hold.health.ts";
+import type { LoopRunner } from "../base/meta/loop-runner.ts";
+import { createLoopChecks } from "../base/meta/loops.health.ts";
+import type { ContentFeature } from "../content/content-feature.ts";
+import { hasHealthWebhook } from "../delivery/webhooks/feature.ts";
+import { createAuditFeature } from "./audit/feature.ts";
+import { createConfigurationFeature } from "./configuration/feature.ts";
+import { createHealthFeature, type DiagnosisDeps, type HealthOptions } from "./health/feature.ts";
+import { createInfrastructureFeature, type Infrastructure } from "./infrastructure/feature.ts";
+import { createJobChecks } from "./job-health/feature.ts";
+import { createKeysFeature } from "./keys/feature.ts";
+import type { StoreCheckDeps, StoreCheckOptions } from "./storage/check.ts";
+import { createScrubFeature, createStorageFeature } from "./storage/feature.ts";
+import { createSwarmActionsFeature, type JobPorts } from "./swarm-actions/feature.ts";
+import { createSystemFeature } from "./system/feature.ts";
+import type { SystemDeps } from "./system/system.api.ts";
 
 /** What the server supplies. */
 export interface OperationHost extends DiagnosisDeps, Pick<SystemDeps, "rootCertificate"> {

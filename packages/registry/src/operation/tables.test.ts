@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import test from "node:test";
-import { projectTables } from "../features/areas/project-tables.ts";
-import { bytes, featurePrefix } from "../meta/keys.ts";
-import { findUndeclared } from "../meta/testing/undeclared.ts";
-import { contentTables } from "./manifest-tables.ts";
+import { bytes, featurePrefix } from "../base/meta/keys.ts";
+import { findUndeclared } from "../base/meta/testing/undeclared.ts";
+import { contentTables } from "../content/tables.ts";
+import { projectTables } from "../projects/tables.ts";
 import { tables } from "./tables.ts";
 
 test("every table of the source is in a table-files.ts", async () => {

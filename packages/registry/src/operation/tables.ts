@@ -1,15 +1,15 @@
 // All tables of the registry.
 
-import * as accessTableFiles from "../features/areas/access-table-files.ts";
-import * as baseTableFiles from "../features/areas/base-table-files.ts";
-import * as contentTableFiles from "../features/areas/content-table-files.ts";
-import * as deliveryTableFiles from "../features/areas/delivery-table-files.ts";
-import * as operationTableFiles from "../features/areas/operation-table-files.ts";
-import * as projectsTableFiles from "../features/areas/projects-table-files.ts";
-import * as recoveryTableFiles from "../features/areas/recovery-table-files.ts";
-import * as remoteTableFiles from "../features/areas/remote-table-files.ts";
-import * as securityTableFiles from "../features/areas/security-table-files.ts";
-import { type AnyTable, tablesIn } from "../meta/table-list.ts";
+import * as accessTableFiles from "../access/table-files.ts";
+import { type AnyTable, tablesIn } from "../base/meta/table-list.ts";
+import * as baseTableFiles from "../base/table-files.ts";
+import * as contentTableFiles from "../content/table-files.ts";
+import * as deliveryTableFiles from "../delivery/table-files.ts";
+import * as projectsTableFiles from "../projects/table-files.ts";
+import * as recoveryTableFiles from "../recovery/table-files.ts";
+import * as remoteTableFiles from "../remote/table-files.ts";
+import * as securityTableFiles from "../security/table-files.ts";
+import * as operationTableFiles from "./table-files.ts";
 
 export const tableFiles = [
   baseTableFiles,

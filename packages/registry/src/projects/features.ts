@@ -2,14 +2,14 @@
 
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { BlobStore } from "../../blobs/blobs.ts";
-import type { Feature } from "../../management/feature.ts";
-import { ledgerRoutes } from "../import-ledger/ledger.api.ts";
-import { importedContentRoutes } from "../imported-content/imported-content.api.ts";
-import { importedIdRoutes } from "../imported-ids/ids.api.ts";
-import { createProjectsFeature } from "../projects/index.ts";
-import { systemPolicyRoutes } from "../system-policy/policies.api.ts";
-import { createUndoFeature } from "../trash/undo.ts";
+import type { Feature } from "../access/api/feature.ts";
+import type { BlobStore } from "../base/blobs/blobs.ts";
+import { importedIdRoutes } from "./imports/ids.api.ts";
+import { importedContentRoutes } from "./imports/imported-content.api.ts";
+import { ledgerRoutes } from "./imports/ledger.api.ts";
+import { createProjectsFeature } from "./lifecycle/feature.ts";
+import { systemPolicyRoutes } from "./system-policy/policies.api.ts";
+import { createUndoFeature } from "./undo/feature.ts";
 
 export function createProjectFeatures(
   env: Env,

@@ -1,3 +1,3 @@
 // Every file of this area that declares a table. operation/tables.test.ts fails if one is missing.
 
-export * as importLedger from "../import-ledger/ledger.store.ts";
+export * as importLedger from "./imports/ledger.store.ts";

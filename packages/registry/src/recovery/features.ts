@@ -2,14 +2,14 @@
 
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { BlobStore } from "../../blobs/blobs.ts";
-import type { Feature } from "../../management/feature.ts";
-import { createClocksFeature } from "../clocks/index.ts";
-import { createComparisonFeature } from "../comparison/index.ts";
-import { createCopiesFeature } from "../copies/index.ts";
-import { createJournalFeature } from "../journal/index.ts";
-import { createLostCommitsFeature } from "../lost-commits/index.ts";
-import { createNumbersFeature } from "../numbers/index.ts";
+import type { Feature } from "../access/api/feature.ts";
+import type { BlobStore } from "../base/blobs/blobs.ts";
+import { createClocksFeature } from "./clocks/feature.ts";
+import { createComparisonFeature } from "./comparison/feature.ts";
+import { createCopiesFeature } from "./copies/feature.ts";
+import { createJournalFeature } from "./journal/feature.ts";
+import { createLostCommitsFeature } from "./lost-commits/feature.ts";
+import { createNumbersFeature } from "./numbers/feature.ts";
 
 export function createRecoveryFeatures(
   env: Env,

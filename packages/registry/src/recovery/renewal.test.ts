@@ -3,7 +3,7 @@ import { EventEmitter, once } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { test } from "node:test";
 import type { Store } from "@sampan/kv/txn";
-import { withMeta } from "../../meta/testing/meta-world.ts";
+import { withMeta } from "../base/meta/testing/meta-world.ts";
 import { type Renewable, renewing } from "./renewal.ts";
 
 test("a new epoch replaces the instance, which finishes its requests but cannot commit", () =>

@@ -2,8 +2,8 @@
 
 import { IoError, ok } from "@sampan/env";
 import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
-import { runTransaction } from "../../meta/outcome.ts";
-import { oneSnapshot, type Read, snapshotPerRead } from "../../meta/snapshot.ts";
+import { runTransaction } from "../base/meta/outcome.ts";
+import { oneSnapshot, type Read, snapshotPerRead } from "../base/meta/snapshot.ts";
 
 export interface Target {
   readonly isDryRun: boolean;

@@ -1,14 +1,14 @@
 // The features of the remote area, except the proxy caches, which /v2/ itself needs.
 
 import type { Env } from "@sampan/env";
-import type { ContentFeature } from "../../content/feature.ts";
-import { findProxyProjectUse } from "../proxy-cache/upstream-links.store.ts";
-import { createRegistriesFeature } from "../registries/index.ts";
-import { createReplicationFeature } from "../replication/index.ts";
-import { usedByPolicy } from "../replication/policies/policies.store.ts";
-import type { Replication } from "../replication/replication.ts";
-import type { ReplicationDeps } from "../replication/transfer/sides.ts";
-import { createRoutingFeature } from "../routing/index.ts";
+import type { ContentFeature } from "../content/content-feature.ts";
+import { findProxyProjectUse } from "./proxy-cache/upstream-links.store.ts";
+import { createRegistriesFeature } from "./registries/feature.ts";
+import { createReplicationFeature } from "./replication/feature.ts";
+import { usedByPolicy } from "./replication/policies/policies.store.ts";
+import type { Replication } from "./replication/replication.ts";
+import type { ReplicationDeps } from "./replication/transfer/sides.ts";
+import { createRoutingFeature } from "./routing/feature.ts";
 
 export interface RemoteArea {
   readonly features: readonly ContentFeature[];

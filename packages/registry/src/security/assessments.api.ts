@@ -1,11 +1,11 @@
 // Adds the scan overview, the signatures and the SBOM overview to the artifacts of the management API.
 
-import type { ReadAssessments } from "../../artifacts/artifact.api.ts";
-import { sbomOverviews } from "../../sbom/sbom-overview.api.ts";
-import { apiSignatures } from "../../signing/artifact-signatures.api.ts";
-import type { Verdicts } from "../../signing/verdicts.ts";
-import { readScans } from "../scans/scan-status.ts";
-import { apiScanSummary } from "./scan-overview.api.ts";
+import type { ReadAssessments } from "../content/artifacts/artifact.api.ts";
+import { sbomOverviews } from "./sbom/sbom-overview.api.ts";
+import { apiScanSummary } from "./scanning/reports/scan-overview.api.ts";
+import { readScans } from "./scanning/scans/scan-status.ts";
+import { apiSignatures } from "./signing/artifact-signatures.api.ts";
+import type { Verdicts } from "./signing/verdicts.ts";
 
 export function createAssessmentReader(verdicts: Verdicts): ReadAssessments {
   return async ({ reader, reportType, nowMs }, sources, options) => {

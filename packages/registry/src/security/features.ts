@@ -2,19 +2,19 @@
 
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { PullCheck } from "../../auth/permissions/pull-check.ts";
-import type { BlobStore } from "../../blobs/blobs.ts";
-import type { ContentFeature } from "../../content/feature.ts";
-import type { AdvisoryOptions } from "../advisories/advisories.job.ts";
-import { createAdvisoriesFeature } from "../advisories/index.ts";
-import type { ReadAssessments } from "../artifacts/artifact.api.ts";
-import { createSbomFeature, createSbomScans } from "../sbom/index.ts";
-import { createScannersFeature, createSelectScanner } from "../scanners/index.ts";
-import { createScanning } from "../scanning/index.ts";
-import { createAssessmentReader } from "../scanning/reports/assessments.api.ts";
-import { createSecurityHubFeature } from "../security-hub/index.ts";
-import { createSigningFeature, createVerdicts } from "../signing/index.ts";
-import { createVulnerabilityPolicyFeature } from "../vulnerability-policy/index.ts";
+import type { BlobStore } from "../base/blobs/blobs.ts";
+import type { ReadAssessments } from "../content/artifacts/artifact.api.ts";
+import type { ContentFeature } from "../content/content-feature.ts";
+import type { PullCheck } from "../content/distribution/pull-check.ts";
+import type { AdvisoryOptions } from "./advisories/advisories.job.ts";
+import { createAdvisoriesFeature } from "./advisories/feature.ts";
+import { createAssessmentReader } from "./assessments.api.ts";
+import { createSbomFeature, createSbomScans } from "./sbom/feature.ts";
+import { createScannersFeature, createSelectScanner } from "./scanners/feature.ts";
+import { createScanning } from "./scanning/feature.ts";
+import { createSecurityHubFeature } from "./security-hub/feature.ts";
+import { createSigningFeature, createVerdicts } from "./signing/feature.ts";
+import { createVulnerabilityPolicyFeature } from "./vulnerability-policy/feature.ts";
 
 export interface SecurityArea {
   readonly features: readonly ContentFeature[];

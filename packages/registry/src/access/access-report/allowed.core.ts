@@ -1,7 +1,7 @@
 // Lists what a subject may do by putting each permission to the functions that authorize requests.
 // The report has no rules of its own.
 
-import type { ProjectName } from "../../core/project-name.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
 import {
   type AskedProject,
   mayUseRepository,
@@ -9,9 +9,9 @@ import {
   repositoriesFor,
   repositoryActions,
   type Subject,
-} from "../../core/rbac.ts";
-import { projectCatalogue } from "../../core/robot-permissions.ts";
-import type { ApiAccessRow } from "../../schema/index.ts";
+} from "../../base/core/rbac.ts";
+import { projectCatalogue } from "../../base/core/robot-permissions.ts";
+import type { ApiAccessRow } from "../../base/schema/index.ts";
 
 export type Allowed = Pick<ApiAccessRow, "project" | "actions" | "permissions" | "repositories">;
 

@@ -1,11 +1,11 @@
 // The route of the access report. A page may be short or empty; only a missing Link ends the report.
 
 import type { XStatic } from "typebox/schema";
-import { findAsked } from "../../management/authorization.ts";
-import { failed } from "../../management/failure.ts";
-import type { ApiRequest, Context, ListReply } from "../../management/route.ts";
-import { read, route } from "../../management/route.ts";
-import { type ApiAccessRow, accessRowSchema, arrayOf } from "../../schema/index.ts";
+import { type ApiAccessRow, accessRowSchema, arrayOf } from "../../base/schema/index.ts";
+import { findAsked } from "../api/authorization.ts";
+import { failed } from "../api/failure.ts";
+import type { ApiRequest, Context, ListReply } from "../api/route.ts";
+import { read, route } from "../api/route.ts";
 
 const path = "/api/v2.0/access-report";
 

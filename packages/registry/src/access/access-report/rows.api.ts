@@ -2,23 +2,23 @@
 // request gets, and evaluate one grant at a time, so that each row names its source.
 
 import type { Reader } from "@sampan/kv/txn";
-import { type ActiveProvider, isFrom } from "../../auth/external/external-logins.ts";
-import type { Identity } from "../../auth/identity.ts";
-import { subjectIn } from "../../auth/permissions/permissions.ts";
-import { endedOf } from "../../auth/robots/robot-login.ts";
-import { tokenIdentity } from "../../auth/tokens/access-token-login.ts";
-import { userIdentity } from "../../auth/verification/revalidation.ts";
-import type { RoleGrant, Subject } from "../../core/rbac.ts";
-import { isoTime } from "../../management/time.ts";
-import { ignoreUnreadable } from "../../meta/record-bytes.ts";
-import type { ApiAccessRow } from "../../schema/index.ts";
-import type { Configuration } from "../configuration/configuration.core.ts";
+import type { RoleGrant, Subject } from "../../base/core/rbac.ts";
+import { ignoreUnreadable } from "../../base/meta/record-bytes.ts";
+import type { ApiAccessRow } from "../../base/schema/index.ts";
+import { isoTime } from "../../base/schema/time.ts";
+import { findProjectNames, type Project } from "../../base/settings/projects/projects.store.ts";
+import type { Configuration } from "../../base/settings/system/configuration.core.ts";
+import { type ActiveProvider, isFrom } from "../auth/external/external-logins.ts";
+import type { Identity } from "../auth/identity.ts";
+import { subjectIn } from "../auth/permissions/permissions.ts";
+import { endedOf } from "../auth/robots/robot-login.ts";
+import { tokenIdentity } from "../auth/tokens/access-token-login.ts";
+import { userIdentity } from "../auth/verification/revalidation.ts";
 import { adminGroupOf, isOfOtherIssuer, issuersInUse } from "../groups/group-issuers.store.ts";
 import { findGroup, findGroupById, type Group } from "../groups/group-records.store.ts";
 import { accessTokens, hasEnded, listAccessTokens } from "../logins/access-tokens.store.ts";
 import { listGroupMembers, type Membership } from "../members/members.store.ts";
 import { listRoles, withPermissions } from "../members/roles.store.ts";
-import { findProjectNames, type Project } from "../projects/projects.store.ts";
 import { expiryOf, findRobot, nameInSystem, type Robot } from "../robots/robots.store.ts";
 import { findRoleName } from "../roles/role-records.store.ts";
 import { findUserById, type User } from "../users/users.store.ts";

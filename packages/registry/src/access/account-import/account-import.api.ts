@@ -2,17 +2,21 @@
 // an administrator with a lasting credential may call them.
 
 import { err, ok, type Result } from "@sampan/env";
-import { actorOf } from "../../auth/auth.ts";
-import { newNameProblem } from "../../auth/external/external-logins.ts";
-import { iterationsMax, parseImportedHash } from "../../auth/passwords/imported-hashes.ts";
-import { denyIfExpiring } from "../../management/delegation.ts";
-import { commitFailed, failed } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
-import { read, reply, route } from "../../management/route.ts";
-import type { ApiImportedAccount, ApiUserImport } from "../../schema/index.ts";
-import { importedAccountSchema, robotImportSchema, userImportSchema } from "../../schema/index.ts";
+import type { ApiImportedAccount, ApiUserImport } from "../../base/schema/index.ts";
+import {
+  importedAccountSchema,
+  robotImportSchema,
+  userImportSchema,
+} from "../../base/schema/index.ts";
+import { issuerName } from "../../base/settings/values/issuer-url.core.ts";
+import { denyIfExpiring } from "../api/delegation.ts";
+import { commitFailed, failed } from "../api/failure.ts";
+import type { ApiReply, ApiRequest, Context } from "../api/route.ts";
+import { read, reply, route } from "../api/route.ts";
+import { actorOf } from "../auth/auth.ts";
+import { newNameProblem } from "../auth/external/external-logins.ts";
+import { iterationsMax, parseImportedHash } from "../auth/passwords/imported-hashes.ts";
 import { ldapSource } from "../ldap/provider.ts";
-import { issuerName } from "../oidc/issuer-url.core.ts";
 import { importedNameProblem } from "../users/user-profile.core.ts";
 import { userFailed } from "../users/users.api.ts";
 import { type ExternalId, findUser } from "../users/users.store.ts";

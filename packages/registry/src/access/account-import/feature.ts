@@ -1,6 +1,6 @@
 // Imports the accounts of another registry with their credentials.
 
-import type { Feature } from "../../management/feature.ts";
+import type { Feature } from "../api/feature.ts";
 import { accountImportRoutes } from "./account-import.api.ts";
 
 export function createAccountImportFeature(): Feature {

@@ -3,10 +3,10 @@
 import { isDeepStrictEqual } from "node:util";
 import { err, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { findRobotAs } from "../../auth/robots/robot-login.ts";
-import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { secretFingerprint } from "../../meta/secret-fingerprint.ts";
-import type { ApiImportedAccount, ApiRobotImport } from "../../schema/index.ts";
+import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
+import { secretFingerprint } from "../../base/meta/secret-fingerprint.ts";
+import type { ApiImportedAccount, ApiRobotImport } from "../../base/schema/index.ts";
+import { findRobotAs } from "../auth/robots/robot-login.ts";
 import { updateRobot } from "../robots/robots.store.ts";
 import { merge } from "./merge.core.ts";
 

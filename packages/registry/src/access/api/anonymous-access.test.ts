@@ -3,7 +3,7 @@
 import { deepEqual, doesNotMatch, equal, match, ok } from "node:assert/strict";
 import test from "node:test";
 import { loginRequiredHeader, ollamaDownloadQuery } from "@sampan/oci/model";
-import { changeConfiguration } from "../features/configuration/configuration.store.ts";
+import { changeConfiguration } from "../../base/settings/system/configuration.store.ts";
 import { admin } from "./testing/api-world.ts";
 import { type MatrixWorld, makeRobot, makeTargets, withRegistry } from "./testing/matrix-world.ts";
 import { callers, readMatrix } from "./testing/permission-matrix.ts";

@@ -4,13 +4,13 @@ import assert from "node:assert/strict";
 import { readFile, writeFile } from "node:fs/promises";
 import test from "node:test";
 import { fileURLToPath } from "node:url";
-import { apiBase } from "../schema/index.ts";
+import { apiBase } from "../../base/schema/index.ts";
 import { needsOf } from "./openapi.ts";
 import type { Route } from "./route.ts";
 import { routes } from "./testing/routes.ts";
 
 const page = fileURLToPath(
-  new URL("../../../../docs/reference/management-api.md", import.meta.url),
+  new URL("../../../../../docs/reference/management-api.md", import.meta.url),
 );
 /** Operations of Harbor's API 2.0. */
 const harborsCount = 203;

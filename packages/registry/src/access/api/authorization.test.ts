@@ -1,7 +1,7 @@
 // Roles determine a member's permissions in both the management API and /v2/.
 
 import assert from "node:assert/strict";
-import { pushImage, repository, testImage } from "../meta/testing/meta-world.ts";
+import { pushImage, repository, testImage } from "../../base/meta/testing/meta-world.ts";
 import { check, codeOf } from "./testing/api-world.ts";
 
 const artifacts = "/api/v2.0/projects/team/repositories/app/artifacts";

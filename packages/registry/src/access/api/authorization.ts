@@ -4,12 +4,16 @@
 import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
+import { parseProjectName } from "../../base/core/project-name.ts";
+import { mayInSystem, repositoriesFor } from "../../base/core/rbac.ts";
+import {
+  findProject,
+  findProjectById,
+  type Project,
+} from "../../base/settings/projects/projects.store.ts";
 import type { Identity } from "../auth/auth.ts";
 import { subjectIn } from "../auth/permissions/permissions.ts";
 import type { ReachableProject } from "../auth/permissions/visible-projects.ts";
-import { parseProjectName } from "../core/project-name.ts";
-import { mayInSystem, repositoriesFor } from "../core/rbac.ts";
-import { findProject, findProjectById, type Project } from "../features/projects/projects.store.ts";
 import { failed, unauthorized } from "./failure.ts";
 import type { Access, ApiReply, Context } from "./route.ts";
 import { read } from "./route.ts";

@@ -3,12 +3,12 @@
 import { err, ok, type Result } from "@sampan/env";
 import { isOllamaSignature } from "@sampan/oci/model";
 import type { FastifyRequest } from "fastify";
+import { noteUserOf } from "../../base/http/access-log.ts";
+import { clientAddressOf } from "../../base/http/forwarding.ts";
 import type { Identity } from "../auth/auth.ts";
 import { formChallenge } from "../auth/challenge.ts";
 import { actorOf, onlyRepositoryOf } from "../auth/identity.ts";
 import { csrfTokenOf, isCsrfToken, sessionIn } from "../auth/sessions.ts";
-import { noteUserOf } from "../http/access-log.ts";
-import { clientAddressOf } from "../http/forwarding.ts";
 import { authFailed, csrfHeader, failed } from "./failure.ts";
 import type { ApiReply, Context } from "./route.ts";
 

@@ -2,11 +2,11 @@
 
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import test from "node:test";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { permissionsOfRole } from "../../base/core/rbac.ts";
+import { projectCatalogue, systemCatalogue } from "../../base/core/robot-permissions.ts";
+import { projectRecords } from "../../base/settings/projects/tables.store.ts";
 import { basic } from "../auth/testing/auth-world.ts";
-import type { ProjectName } from "../core/project-name.ts";
-import { permissionsOfRole } from "../core/rbac.ts";
-import { projectCatalogue, systemCatalogue } from "../core/robot-permissions.ts";
-import { projectRecords } from "../features/projects/tables.store.ts";
 import { type Api, check, type Given } from "./testing/api-world.ts";
 
 const robots = "/api/v2.0/robots";

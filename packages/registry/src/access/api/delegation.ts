@@ -4,21 +4,21 @@
 // No caller gives a member more than it has; robot-grants.api.ts checks the same for robots.
 
 import type { Reader } from "@sampan/kv/txn";
+import type { AskedProject, RoleGrant } from "../../base/core/rbac.ts";
+import { missingForRole } from "../../base/core/robot-permissions.ts";
+import { ignoreUnreadable } from "../../base/meta/record-bytes.ts";
+import { isoTime } from "../../base/schema/time.ts";
+import { findProjects } from "../../base/settings/projects/projects.store.ts";
 import { actorOf, type Identity } from "../auth/auth.ts";
 import { usesOidcToken } from "../auth/identity.ts";
 import { isAdmin, subjectIn } from "../auth/permissions/permissions.ts";
-import type { AskedProject, RoleGrant } from "../core/rbac.ts";
-import { missingForRole } from "../core/robot-permissions.ts";
-import type { Assignment } from "../features/members/members.store.ts";
-import { findPermissions, listRoles, withPermissions } from "../features/members/roles.store.ts";
-import { findProjects } from "../features/projects/projects.store.ts";
-import { expiryOf, type Robot } from "../features/robots/robots.store.ts";
-import { findRoleName } from "../features/roles/role-records.store.ts";
-import type { User } from "../features/users/users.store.ts";
-import { ignoreUnreadable } from "../meta/record-bytes.ts";
+import type { Assignment } from "../members/members.store.ts";
+import { findPermissions, listRoles, withPermissions } from "../members/roles.store.ts";
+import { expiryOf, type Robot } from "../robots/robots.store.ts";
+import { findRoleName } from "../roles/role-records.store.ts";
+import type { User } from "../users/users.store.ts";
 import { failed } from "./failure.ts";
 import type { ApiReply } from "./route.ts";
-import { isoTime } from "./time.ts";
 
 const dayMs = 24 * 60 * 60_000;
 

@@ -1,10 +1,10 @@
 // Maps management API failures to the statuses, codes and bodies that Harbor's clients expect.
 
 import type { Tag } from "@sampan/oci/model";
+import type { CommitFailure } from "../../base/meta/outcome.ts";
+import { type ApiErrors, type ErrorCode, errorCodeHeader } from "../../base/schema/index.ts";
 import type { AuthFailure } from "../auth/auth.ts";
 import { basicChallenge } from "../auth/challenge.ts";
-import type { CommitFailure } from "../meta/outcome.ts";
-import { type ApiErrors, type ErrorCode, errorCodeHeader } from "../schema/index.ts";
 import type { ApiReply } from "./route.ts";
 
 export const apiFailures = {
@@ -75,7 +75,7 @@ export function authFailed(failure: AuthFailure): ApiReply {
 }
 
 /**
- * As in Harbor, it is sent on every session response and required for changes (auth/sessions.ts).
+ * As in Harbor, it is sent on every session response and required for changes (access/auth/sessions.ts).
  */
 export const csrfHeader = "X-Harbor-CSRF-Token";
 

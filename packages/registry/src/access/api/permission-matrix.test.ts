@@ -3,9 +3,9 @@
 
 import assert from "node:assert/strict";
 import test from "node:test";
-import { projectCatalogue, systemCatalogue } from "../core/robot-permissions.ts";
-import { roleCatalogue } from "../features/roles/custom-role.ts";
-import { withImpliedPermissions } from "../schema/index.ts";
+import { projectCatalogue, systemCatalogue } from "../../base/core/robot-permissions.ts";
+import { withImpliedPermissions } from "../../base/schema/index.ts";
+import { roleCatalogue } from "../roles/custom-role.ts";
 import {
   makeCustomMember,
   makeLimitedUser,
@@ -29,7 +29,7 @@ test("every operation served has a row, and every row an operation", () => {
   assert.deepEqual(
     operations.filter((operation) => !named.has(operation)),
     [],
-    "add rows to management/testing/permission-matrix.txt",
+    "add rows to access/api/testing/permission-matrix.txt",
   );
   assert.deepEqual(
     [...named].filter((name) => !operations.includes(name ?? "")),

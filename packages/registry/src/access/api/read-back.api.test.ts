@@ -3,11 +3,11 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { rootCertificates } from "node:tls";
-import { readGroupFilter } from "../features/configuration/configuration.store.ts";
-import { baseItems } from "../features/configuration/tables.store.ts";
-import { changeDraft, newDraft } from "../features/registries/registry-draft.api.ts";
-import { runTransaction } from "../meta/outcome.ts";
-import { withSnapshot } from "../meta/snapshot.ts";
+import { runTransaction } from "../../base/meta/outcome.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { readGroupFilter } from "../../base/settings/system/configuration.store.ts";
+import { baseItems } from "../../base/settings/system/tables.store.ts";
+import { changeDraft, newDraft } from "../../remote/registries/registry-draft.api.ts";
 import { check } from "./testing/api-world.ts";
 
 const base = "/api/v2.0";

@@ -2,18 +2,24 @@
 
 import assert from "node:assert/strict";
 import test from "node:test";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { projectCatalogue } from "../../base/core/robot-permissions.ts";
+import {
+  digestOf,
+  pushImage,
+  repository,
+  testImage,
+  value,
+} from "../../base/meta/testing/meta-world.ts";
+import { scanExportDataType } from "../../base/schema/index.ts";
+import { routes as distributionRoutes } from "../../content/distribution/routes.ts";
+import { finishProjectDeletions } from "../../content/repositories/repository-removal.ts";
+import { finding, pushScanned } from "../../security/security-hub/testing/scanned.ts";
 import { basic } from "../auth/testing/auth-world.ts";
 import { revalidateMs } from "../auth/verification/credential-cache.ts";
-import { finishProjectDeletions } from "../content/repositories/repository-removal.ts";
-import type { ProjectName } from "../core/project-name.ts";
-import { projectCatalogue } from "../core/robot-permissions.ts";
-import { routes as distributionRoutes } from "../distribution/routes.ts";
-import { createGroup } from "../features/groups/groups.store.ts";
-import { addMember, setMemberRole } from "../features/members/members.store.ts";
-import { finding, pushScanned } from "../features/security-hub/testing/scanned.ts";
-import { findUserById, putUser } from "../features/users/users.store.ts";
-import { digestOf, pushImage, repository, testImage, value } from "../meta/testing/meta-world.ts";
-import { scanExportDataType } from "../schema/index.ts";
+import { createGroup } from "../groups/groups.store.ts";
+import { addMember, setMemberRole } from "../members/members.store.ts";
+import { findUserById, putUser } from "../users/users.store.ts";
 import { type Api, admin, check } from "./testing/api-world.ts";
 import { drainOutbox } from "./testing/audit-entries.ts";
 import { makeLimitedUser, makeRobot, makeTargets, withRegistry } from "./testing/matrix-world.ts";

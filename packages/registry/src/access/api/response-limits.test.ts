@@ -11,7 +11,7 @@ import { createNodeClock } from "@sampan/env/clock";
 import { memoryBudget } from "@sampan/env/memory";
 import { computeDigest } from "@sampan/oci/model";
 import { pack } from "tar-stream";
-import { locateBlobs } from "../content/manifests/batch-lookups.ts";
+import { locateBlobs } from "../../content/manifests/batch-lookups.ts";
 import { jsonList, jsonTexts } from "./json-list.ts";
 import { ResponseLimitError, ResponseLimits, responseBytesMax } from "./response-limits.ts";
 import { reply } from "./route.ts";

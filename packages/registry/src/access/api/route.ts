@@ -6,17 +6,17 @@ import type { Readable } from "node:stream";
 import { assert, type Env } from "@sampan/env";
 import type { Reader, Snapshot, Store } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
+import type { ProjectPermission, SystemPermission } from "../../base/core/permission.ts";
+import type { RepositoryFilter } from "../../base/core/repository-limit.ts";
+import type { NoteUser } from "../../base/http/access-log.ts";
+import type { OriginOf } from "../../base/http/origin.ts";
+import type { JobWorker } from "../../base/jobs/worker.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import type { ApiErrors, AuditResourceType, Sent } from "../../base/schema/index.ts";
+import type { Project } from "../../base/settings/projects/projects.store.ts";
 import type { Auth, Identity } from "../auth/auth.ts";
 import { actorOf } from "../auth/identity.ts";
 import type { ReachableProject } from "../auth/permissions/visible-projects.ts";
-import type { ProjectPermission, SystemPermission } from "../core/permission.ts";
-import type { RepositoryFilter } from "../core/repository-limit.ts";
-import type { Project } from "../features/projects/projects.store.ts";
-import type { NoteUser } from "../http/access-log.ts";
-import type { OriginOf } from "../http/origin.ts";
-import type { JobWorker } from "../jobs/worker.ts";
-import { withSnapshot } from "../meta/snapshot.ts";
-import type { ApiErrors, AuditResourceType, Sent } from "../schema/index.ts";
 
 export type Access =
   /** No authentication; credentials are ignored. */
@@ -160,7 +160,7 @@ export interface Route<Deps = void> extends Row {
   readonly handle: (context: Context, request: ApiRequest, deps: Deps) => Promise<AnyReply>;
 }
 
-/** A route with the types that public/api.ts gives to clients. */
+/** A route with the types that api.ts gives to clients. */
 export interface Typed<M extends Method, Path extends string, Shape, Deps> extends Route<Deps> {
   readonly method: M;
   readonly path: Path;

@@ -4,33 +4,38 @@
 import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
-import { actorOf, type Identity } from "../auth/auth.ts";
-import type { Actor } from "../events/actor.ts";
-import { listExecutions, listTasks, startExecution, stopExecution } from "../jobs/executions.ts";
-import { queueStatus } from "../jobs/queues.ts";
+import type { Actor } from "../../base/events/actor.ts";
+import {
+  listExecutions,
+  listTasks,
+  startExecution,
+  stopExecution,
+} from "../../base/jobs/executions.ts";
+import { queueStatus } from "../../base/jobs/queues.ts";
 import {
   type Attributes,
   type Execution,
   jobExecutions,
   jobSchedules,
   type Schedule,
-} from "../jobs/records.store.ts";
-import { readLog } from "../jobs/runs.ts";
-import { removeSchedule, setSchedule } from "../jobs/schedules.ts";
-import type { ApiJobExecution, ApiScheduleRequest } from "../schema/index.ts";
+} from "../../base/jobs/records.store.ts";
+import { readLog } from "../../base/jobs/runs.ts";
+import { removeSchedule, setSchedule } from "../../base/jobs/schedules.ts";
+import type { ApiJobExecution, ApiScheduleRequest } from "../../base/schema/index.ts";
 import {
   arrayOf,
   jobExecutionSchema,
   scheduleRequestSchema,
   scheduleTypes,
-} from "../schema/index.ts";
+} from "../../base/schema/index.ts";
+import { isoTime, timeOrZero } from "../../base/schema/time.ts";
+import { actorOf, type Identity } from "../auth/auth.ts";
 import { scheduleState } from "./audit-state.ts";
 import { commitFailed, failed } from "./failure.ts";
 import { comparatorOf, matches, parseFilter } from "./filter.ts";
 import { type PageQuery, pagedReply, pageOf, pageQuery } from "./paging.ts";
 import type { ApiReply, ApiRequest, Audit, Context, ListReply } from "./route.ts";
 import { read, reply, route } from "./route.ts";
-import { isoTime, timeOrZero } from "./time.ts";
 
 export interface SystemJob {
   /** The name of the job type, which is also its vendor type. */

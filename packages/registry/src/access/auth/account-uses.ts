@@ -4,11 +4,11 @@
 import { type Env, errorMessage, IoError, ok } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import { type Store, StoreError } from "@sampan/kv/txn";
-import { putRobotUse } from "../features/robots/robots.store.ts";
-import { putUserUse } from "../features/users/users.store.ts";
-import { type Loop, loop } from "../meta/loop.ts";
-import { runTransaction } from "../meta/outcome.ts";
-import { ignoreUnreadable } from "../meta/record-bytes.ts";
+import { type Loop, loop } from "../../base/meta/loop.ts";
+import { runTransaction } from "../../base/meta/outcome.ts";
+import { ignoreUnreadable } from "../../base/meta/record-bytes.ts";
+import { putRobotUse } from "../robots/robots.store.ts";
+import { putUserUse } from "../users/users.store.ts";
 import type { Identity } from "./identity.ts";
 
 export interface AccountUses {

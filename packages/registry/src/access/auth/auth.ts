@@ -4,12 +4,12 @@ import type { Env, Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import type { RepositoryAction } from "../core/rbac.ts";
-import type { Scope } from "../core/scope.ts";
-import type { Configuration } from "../features/configuration/configuration.core.ts";
-import { adminId, adminName } from "../features/users/tables.store.ts";
-import type { NoteUser } from "../http/access-log.ts";
-import { clientOf } from "../http/client-address.ts";
+import type { RepositoryAction } from "../../base/core/rbac.ts";
+import type { Scope } from "../../base/core/scope.ts";
+import type { NoteUser } from "../../base/http/access-log.ts";
+import { clientOf } from "../../base/http/client-address.ts";
+import type { Configuration } from "../../base/settings/system/configuration.core.ts";
+import { adminId, adminName } from "../users/tables.store.ts";
 import { type AccountUses, createAccountUses } from "./account-uses.ts";
 import type { CurrentConfiguration } from "./current-configuration.ts";
 import { createCurrentConfiguration } from "./current-configuration.ts";
@@ -56,7 +56,7 @@ import { personOf } from "./verification/revalidation.ts";
 import type { Verification, Verified } from "./verification/verification.ts";
 import { createVerification } from "./verification/verification.ts";
 
-export type { RepositoryAction } from "../core/rbac.ts";
+export type { RepositoryAction } from "../../base/core/rbac.ts";
 export type { AuthFailure } from "./failure.ts";
 export { actorOf, type Identity } from "./identity.ts";
 export type { Need } from "./permissions/need.ts";
@@ -138,7 +138,7 @@ export interface Auth {
   /** Accounts of the LDAP or OIDC provider. */
   readonly external: ExternalLogins;
 
-  /** Returns the parts that write events, bound to a request's store (events/recording-store.ts). */
+  /** Returns the parts that write events, bound to a request's store (base/events/recording-store.ts). */
   withStore?(store: Store): Pick<Auth, "sessions" | "external" | "changePassword">;
 
   /** Writes failed logins to the audit log while it runs. */

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import { IoError } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { readConfiguration } from "../features/configuration/configuration.store.ts";
-import { withMeta } from "../meta/testing/meta-world.ts";
+import { withMeta } from "../../base/meta/testing/meta-world.ts";
+import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
 import { createCurrentConfiguration } from "./current-configuration.ts";
 
 test("a read that fails during a store outage is not cached", () =>

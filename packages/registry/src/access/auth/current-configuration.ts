@@ -3,10 +3,10 @@
 
 import { type Env, errorCode } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { Configuration } from "../features/configuration/configuration.core.ts";
-import { readConfiguration } from "../features/configuration/configuration.store.ts";
-import { strictConfiguration } from "../features/configuration/tables.store.ts";
-import { withSnapshot } from "../meta/snapshot.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import type { Configuration } from "../../base/settings/system/configuration.core.ts";
+import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
+import { strictConfiguration } from "../../base/settings/system/tables.store.ts";
 import { revalidateMs } from "./verification/credential-cache.ts";
 
 export interface CurrentConfiguration {

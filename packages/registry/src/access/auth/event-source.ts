@@ -1,12 +1,12 @@
 // Describes the client of a request for the audit log: its address and its credential.
 
-import type { EventSource } from "../events/event.ts";
-import { plainAddress } from "../http/client-address.ts";
+import type { EventSource } from "../../base/events/event.ts";
+import { plainAddress } from "../../base/http/client-address.ts";
 import type { CredentialRef, Identity } from "./identity.ts";
 
 export interface Client {
   readonly identity: Identity;
-  /** The address is a forwarded one only if a trusted proxy sent it (http/forwarding.ts). */
+  /** The address is a forwarded one only if a trusted proxy sent it (base/http/forwarding.ts). */
   readonly request: { readonly clientAddress: string | null };
 }
 

@@ -1,9 +1,9 @@
 // Authentication and authorization failures, with their messages and challenges.
 
 import type { RepositoryName } from "@sampan/oci/model";
-import { projectOf } from "../core/project-name.ts";
-import type { ErrorCode } from "../schema/error-codes.ts";
-import { secondFactorPhrases } from "../schema/second-factor.ts";
+import { projectOf } from "../../base/core/project-name.ts";
+import type { ErrorCode } from "../../base/schema/error-codes.ts";
+import { secondFactorPhrases } from "../../base/schema/second-factor.ts";
 import type { BearerError } from "./challenge.ts";
 import { basicChallenge, bearerChallenge } from "./challenge.ts";
 import type { AccountRefused } from "./external/external-logins.ts";

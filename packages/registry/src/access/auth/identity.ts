@@ -1,8 +1,8 @@
 // The identity of a client whose credential has been verified.
 
 import type { RepositoryName } from "@sampan/oci/model";
-import type { Limit, RepositoryAction, RobotGrant } from "../core/rbac.ts";
-import { isAdministrator, type User } from "../features/users/users.store.ts";
+import type { Limit, RepositoryAction, RobotGrant } from "../../base/core/rbac.ts";
+import { isAdministrator, type User } from "../users/users.store.ts";
 
 export type Identity =
   | { readonly type: "anonymous" }

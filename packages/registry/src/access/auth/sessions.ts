@@ -6,6 +6,8 @@
 import { createHash, timingSafeEqual } from "node:crypto";
 import { type Env, err, ok, type Result, trustedTime } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
+import type { CommitFailure } from "../../base/meta/outcome.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
 import {
   createSession,
   deleteSession,
@@ -13,9 +15,7 @@ import {
   type Session,
   sessionRecords,
   useSession,
-} from "../features/logins/sessions.store.ts";
-import type { CommitFailure } from "../meta/outcome.ts";
-import { withSnapshot } from "../meta/snapshot.ts";
+} from "../logins/sessions.store.ts";
 import type { AccountUses } from "./account-uses.ts";
 import type { CurrentConfiguration } from "./current-configuration.ts";
 import type { Rechecks } from "./external/external-rechecks.ts";

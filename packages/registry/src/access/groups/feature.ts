@@ -2,7 +2,7 @@
 
 import { bindChecks } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
-import type { Feature } from "../../management/feature.ts";
+import type { Feature } from "../api/feature.ts";
 import { groupRoutes } from "./groups.api.ts";
 import { groupsOfOtherIssuer } from "./groups.health.ts";
 

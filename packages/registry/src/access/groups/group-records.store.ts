@@ -1,11 +1,11 @@
-// The records of user groups. groups.store.ts writes them, and their roles are in features/members.
+// The records of user groups. groups.store.ts writes them, and their roles are in access/members.
 
 import type { Reader } from "@sampan/kv/txn";
 import { computeDigest, type Digest } from "@sampan/oci/model";
-import { digest, single, u32 } from "../../meta/key-formats.ts";
-import { isSequenceNumber } from "../../meta/settings.ts";
-import { json, setting, type Table, type TableReads, table } from "../../meta/table.ts";
-import { findRow, listIds, scanRows } from "../../meta/table-scans.ts";
+import { digest, single, u32 } from "../../base/meta/key-formats.ts";
+import { isSequenceNumber } from "../../base/meta/settings.ts";
+import { json, setting, type Table, type TableReads, table } from "../../base/meta/table.ts";
+import { findRow, listIds, scanRows } from "../../base/meta/table-scans.ts";
 import type { KnownDirectory } from "./directory-identity.core.ts";
 import { type GroupFields, identityOf } from "./group.core.ts";
 

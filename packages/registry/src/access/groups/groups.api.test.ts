@@ -1,11 +1,11 @@
 // Groups over HTTP: their management, and the effect of their roles on a directory's users.
 
 import { deepEqual, equal, match } from "node:assert/strict";
-import type { ExternalProfile, LoginProvider } from "../../auth/external/login-provider.ts";
-import { basic } from "../../auth/testing/auth-world.ts";
-import { isSameDn } from "../../core/distinguished-name.ts";
-import { type Answer, type Api, check, codeOf } from "../../management/testing/api-world.ts";
-import { auditEntries } from "../../management/testing/audit-entries.ts";
+import { isSameDn } from "../../base/core/distinguished-name.ts";
+import { type Answer, type Api, check, codeOf } from "../api/testing/api-world.ts";
+import { auditEntries } from "../api/testing/audit-entries.ts";
+import type { ExternalProfile, LoginProvider } from "../auth/external/login-provider.ts";
+import { basic } from "../auth/testing/auth-world.ts";
 
 const base = "/api/v2.0";
 const groups = `${base}/usergroups`;

@@ -1,20 +1,25 @@
 // The routes of /api/v2.0/usergroups.
 
 import type { XStatic } from "typebox/schema";
-import { isAdmin } from "../../auth/permissions/permissions.ts";
-import { dnCharsMax, isSameDn } from "../../core/distinguished-name.ts";
-import { viaRoute } from "../../management/audit-state.ts";
-import { administers, denyIfExpiring } from "../../management/delegation.ts";
-import { failed } from "../../management/failure.ts";
-import { type PageQuery, pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
-import type { ApiReply, ApiRequest, Audit, Context, ListReply } from "../../management/route.ts";
-import { changeBy, read, reply, route } from "../../management/route.ts";
-import { pathParams } from "../../schema/api.ts";
-import type { ApiFoundGroup, ApiGroup, ApiGroupRequest } from "../../schema/index.ts";
-import { arrayOf, foundGroupSchema, groupRequestSchema, groupSchema } from "../../schema/index.ts";
+import { dnCharsMax, isSameDn } from "../../base/core/distinguished-name.ts";
+import { pathParams } from "../../base/schema/api.ts";
+import type { ApiFoundGroup, ApiGroup, ApiGroupRequest } from "../../base/schema/index.ts";
+import {
+  arrayOf,
+  foundGroupSchema,
+  groupRequestSchema,
+  groupSchema,
+} from "../../base/schema/index.ts";
+import { issuerName } from "../../base/settings/values/issuer-url.core.ts";
+import { viaRoute } from "../api/audit-state.ts";
+import { administers, denyIfExpiring } from "../api/delegation.ts";
+import { failed } from "../api/failure.ts";
+import { type PageQuery, pagedReply, pageOf, pageQuery } from "../api/paging.ts";
+import type { ApiReply, ApiRequest, Audit, Context, ListReply } from "../api/route.ts";
+import { changeBy, read, reply, route } from "../api/route.ts";
+import { isAdmin } from "../auth/permissions/permissions.ts";
 import { listGroupMemberships } from "../members/members.store.ts";
 import { withPermissions } from "../members/roles.store.ts";
-import { issuerName } from "../oidc/issuer-url.core.ts";
 import { groupNameCharsMax, groupNameFault, groupTypeIds, parseGroup } from "./group.core.ts";
 import { setIssuer } from "./group-issuers.store.ts";
 import { findGroup, findGroupById, type Group, listGroups } from "./group-records.store.ts";

@@ -1,6 +1,6 @@
 import { doesNotMatch, equal, match, ok } from "node:assert/strict";
 import { after } from "node:test";
-import { check } from "../../management/testing/api-world.ts";
+import { check } from "../api/testing/api-world.ts";
 import { startProvider } from "../oidc/testing/provider.ts";
 import { findGroupsById } from "./group-records.store.ts";
 import { ensureGroups, putGroup } from "./groups.store.ts";

@@ -2,8 +2,8 @@
 
 import { countOf, type HealthCheck, shellWord } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { readConfiguration } from "../configuration/configuration.store.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
 import { isOfOtherIssuer, issuersInUse } from "./group-issuers.store.ts";
 import { listGroups } from "./group-records.store.ts";
 

@@ -3,10 +3,10 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
 import type { Store } from "@sampan/kv/txn";
-import { withAuth } from "../../auth/testing/auth-world.ts";
-import type { ProjectName } from "../../core/project-name.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { value } from "../../meta/testing/meta-world.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { value } from "../../base/meta/testing/meta-world.ts";
+import { withAuth } from "../auth/testing/auth-world.ts";
 import {
   addMember,
   listGroupMembers,

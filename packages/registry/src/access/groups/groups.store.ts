@@ -4,11 +4,11 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
-import { createOutbox } from "../../events/outbox.ts";
-import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { lineUpForNumber } from "../../meta/settings.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { idSequences, takeId } from "../imported-ids/ids.store.ts";
+import { createOutbox } from "../../base/events/outbox.ts";
+import { idSequences, takeId } from "../../base/meta/imported-ids.store.ts";
+import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
+import { lineUpForNumber } from "../../base/meta/settings.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
 import { listGroupMemberships } from "../members/members.store.ts";
 import { membershipKeys } from "../members/tables.store.ts";
 import {

@@ -2,16 +2,20 @@
 
 import { type Env, err, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { CommitFailure } from "../../meta/outcome.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { openSecret, sealSecret } from "../keys/sealed-secrets.ts";
-import type { Configuration, Secrets } from "./configuration.core.ts";
+import type { CommitFailure } from "../../base/meta/outcome.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import type { Configuration, Secrets } from "../../base/settings/system/configuration.core.ts";
 import {
   type InvalidChange,
   readSealedSecrets,
   type SealedSecrets,
-} from "./configuration.store.ts";
-import { type SecretName, secretNames, secretUrlItems } from "./login-items.core.ts";
+} from "../../base/settings/system/configuration.store.ts";
+import {
+  type SecretName,
+  secretNames,
+  secretUrlItems,
+} from "../../base/settings/system/login-items.core.ts";
+import { openSecret, sealSecret } from "./sealed-secrets.ts";
 
 /** Returns "" if the secret is not set, or was set for another URL than the one in `configuration`. */
 export function readConfigurationSecret(

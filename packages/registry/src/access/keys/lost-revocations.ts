@@ -3,8 +3,8 @@
 
 import type { Env } from "@sampan/env";
 import type { Transaction } from "@sampan/kv/txn";
-import { type Epoch, readEpoch } from "../../meta/epoch.ts";
-import type { MasterKeys } from "../../meta/master-keys.ts";
+import { type Epoch, readEpoch } from "../../base/meta/epoch.ts";
+import type { MasterKeys } from "../../base/meta/master-keys.ts";
 import { generateKey, requireMaster, wrapRing } from "./open-keys.store.ts";
 import { putRing, readRing } from "./rings.store.ts";
 

@@ -1,8 +1,8 @@
 import { deepEqual, equal, ok, rejects } from "node:assert/strict";
 import test from "node:test";
 import { AndFilter, EqualityFilter, type Filter, OrFilter } from "ldapts";
-import { isSameDn } from "../../core/distinguished-name.ts";
-import { type Api, check } from "../../management/testing/api-world.ts";
+import { isSameDn } from "../../base/core/distinguished-name.ts";
+import { type Api, check } from "../api/testing/api-world.ts";
 import { type Connection, entryOf } from "./connection.ts";
 import { Directory } from "./directory.ts";
 import { expandedGroupsMax, levelsMax, withAncestors } from "./nested-groups.ts";

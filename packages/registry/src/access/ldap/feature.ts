@@ -3,8 +3,8 @@
 import type { Env } from "@sampan/env";
 import { bindChecks } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
-import type { Feature } from "../../management/feature.ts";
-import { withDeps } from "../../management/route.ts";
+import type { Feature } from "../api/feature.ts";
+import { withDeps } from "../api/route.ts";
 import { createUseDirectory } from "./access.ts";
 import { ldapRoutes } from "./ldap.api.ts";
 import { ldapUnreachable } from "./ldap.health.ts";

@@ -2,11 +2,7 @@
 // can check the settings before switching to them.
 
 import type { XStatic } from "typebox/schema";
-import { actorOf } from "../../auth/auth.ts";
-import { normalizeDn } from "../../core/distinguished-name.ts";
-import { commitFailed, failed, foreignError } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context, ListReply } from "../../management/route.ts";
-import { reply, route } from "../../management/route.ts";
+import { normalizeDn } from "../../base/core/distinguished-name.ts";
 import {
   type ApiLdapGroup,
   type ApiLdapImportFailure,
@@ -20,14 +16,18 @@ import {
   ldapPingRequestSchema,
   ldapPingResultSchema,
   ldapUserSchema,
-} from "../../schema/index.ts";
-import type { Configuration } from "../configuration/configuration.core.ts";
-import { readConfigurationSecret } from "../configuration/configuration-secrets.ts";
+} from "../../base/schema/index.ts";
+import type { Configuration } from "../../base/settings/system/configuration.core.ts";
+import { parseServerUrls } from "../../base/settings/values/servers.core.ts";
+import { commitFailed, failed, foreignError } from "../api/failure.ts";
+import type { ApiReply, ApiRequest, Context, ListReply } from "../api/route.ts";
+import { reply, route } from "../api/route.ts";
+import { actorOf } from "../auth/auth.ts";
 import { groupTypeIds } from "../groups/group.core.ts";
+import { readConfigurationSecret } from "../keys/configuration-secrets.ts";
 import type { UseDirectory } from "./access.ts";
 import type { Directory } from "./directory.ts";
 import { ldapSource, profileOf } from "./provider.ts";
-import { parseServerUrls } from "./servers.core.ts";
 import {
   type DirectoryError,
   hasInvalidAdminDn,

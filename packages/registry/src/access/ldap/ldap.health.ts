@@ -1,11 +1,11 @@
 // Checks the directory while it is the source of logins.
 
 import type { HealthCheck } from "@sampan/env/health";
-import { type CheckDeps, noResponse, probe } from "../../meta/health.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import type { Configuration } from "../configuration/configuration.core.ts";
-import { readConfiguration } from "../configuration/configuration.store.ts";
-import { readConfigurationSecret } from "../configuration/configuration-secrets.ts";
+import { type CheckDeps, noResponse, probe } from "../../base/meta/health.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import type { Configuration } from "../../base/settings/system/configuration.core.ts";
+import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
+import { readConfigurationSecret } from "../keys/configuration-secrets.ts";
 import type { UseDirectory } from "./access.ts";
 import { SearchAccountError } from "./settings.core.ts";
 

@@ -4,7 +4,7 @@ import type {
   ExternalProfile,
   LoginProvider,
   Unavailable,
-} from "../../auth/external/login-provider.ts";
+} from "../auth/external/login-provider.ts";
 import type { UseDirectory } from "./access.ts";
 import type { Directory, Member } from "./directory.ts";
 import type { DirectoryError } from "./settings.core.ts";

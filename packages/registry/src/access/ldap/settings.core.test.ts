@@ -1,7 +1,7 @@
 import { equal, throws } from "node:assert/strict";
 import test from "node:test";
+import { parseServerUrls } from "../../base/settings/values/servers.core.ts";
 import { parseFilter } from "./filters.ts";
-import { parseServerUrls } from "./servers.core.ts";
 import { isInScope } from "./settings.core.ts";
 
 test("a server's URL is accepted in the forms that Harbor accepts, and so is a list", () => {

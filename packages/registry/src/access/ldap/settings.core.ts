@@ -1,8 +1,8 @@
 // The LDAP settings in the form in which they are used, and the checks that need several of them.
 
-import { normalizeDn } from "../../core/distinguished-name.ts";
-import type { Configuration } from "../configuration/configuration.core.ts";
-import { parseServerUrls, serverUrlsRule } from "./servers.core.ts";
+import { normalizeDn } from "../../base/core/distinguished-name.ts";
+import type { Configuration } from "../../base/settings/system/configuration.core.ts";
+import { parseServerUrls, serverUrlsRule } from "../../base/settings/values/servers.core.ts";
 
 export type Scope = "base" | "one" | "sub";
 

@@ -3,13 +3,13 @@
 
 import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
 import { IoError } from "@sampan/env";
-import { type Auth, createAuth } from "../../auth/auth.ts";
-import { basic } from "../../auth/testing/auth-world.ts";
-import { revalidateMs } from "../../auth/verification/credential-cache.ts";
-import type { RepositoryAction } from "../../core/rbac.ts";
-import { type Api, check, codeOf, type Given } from "../../management/testing/api-world.ts";
-import { lastNumbers } from "../../meta/settings.ts";
-import { repository } from "../../meta/testing/meta-world.ts";
+import type { RepositoryAction } from "../../base/core/rbac.ts";
+import { lastNumbers } from "../../base/meta/settings.ts";
+import { repository } from "../../base/meta/testing/meta-world.ts";
+import { type Api, check, codeOf, type Given } from "../api/testing/api-world.ts";
+import { type Auth, createAuth } from "../auth/auth.ts";
+import { basic } from "../auth/testing/auth-world.ts";
+import { revalidateMs } from "../auth/verification/credential-cache.ts";
 
 const own = "/api/v2.0/users/current/tokens";
 

@@ -3,30 +3,30 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { XStatic } from "typebox/schema";
-import { actorOf, passwordRefOf } from "../../auth/identity.ts";
-import { makeAccessToken } from "../../auth/tokens/access-token-login.ts";
-import { parseProjectName } from "../../core/project-name.ts";
-import type { Limit } from "../../core/rbac.ts";
-import { viaRoute } from "../../management/audit-state.ts";
-import { denyIfExpiring } from "../../management/delegation.ts";
-import { commitFailed, failed } from "../../management/failure.ts";
-import { type PageQuery, pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
-import type { ApiReply, ApiRequest, Audit, Context, ListReply } from "../../management/route.ts";
-import { read, reply, route } from "../../management/route.ts";
-import { isoTime } from "../../management/time.ts";
-import type { CommitFailure } from "../../meta/outcome.ts";
-import { pathParams } from "../../schema/api.ts";
+import { parseProjectName } from "../../base/core/project-name.ts";
+import type { Limit } from "../../base/core/rbac.ts";
+import type { CommitFailure } from "../../base/meta/outcome.ts";
+import { pathParams } from "../../base/schema/api.ts";
 import type {
   ApiAccessToken,
   ApiAccessTokenCreated,
   ApiAccessTokenRequest,
-} from "../../schema/index.ts";
+} from "../../base/schema/index.ts";
 import {
   accessTokenCreatedSchema,
   accessTokenRequestSchema,
   accessTokenSchema,
   arrayOf,
-} from "../../schema/index.ts";
+} from "../../base/schema/index.ts";
+import { isoTime } from "../../base/schema/time.ts";
+import { viaRoute } from "../api/audit-state.ts";
+import { denyIfExpiring } from "../api/delegation.ts";
+import { commitFailed, failed } from "../api/failure.ts";
+import { type PageQuery, pagedReply, pageOf, pageQuery } from "../api/paging.ts";
+import type { ApiReply, ApiRequest, Audit, Context, ListReply } from "../api/route.ts";
+import { read, reply, route } from "../api/route.ts";
+import { actorOf, passwordRefOf } from "../auth/identity.ts";
+import { makeAccessToken } from "../auth/tokens/access-token-login.ts";
 import { userFor, userParams } from "../users/users.api.ts";
 import {
   type AccessToken,

@@ -3,16 +3,16 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
-import type { Limit } from "../../core/rbac.ts";
-import type { Actor } from "../../events/actor.ts";
-import { createOutbox, type Outbox } from "../../events/outbox.ts";
-import { fields, u32 } from "../../meta/key-formats.ts";
-import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { readable } from "../../meta/record-bytes.ts";
-import { secretFingerprint } from "../../meta/secret-fingerprint.ts";
-import { isSequenceNumber, lineUpForNumber, nextNumber } from "../../meta/settings.ts";
-import { json, table } from "../../meta/table.ts";
-import { savedLoginDescription } from "../../schema/access-token.ts";
+import type { Limit } from "../../base/core/rbac.ts";
+import type { Actor } from "../../base/events/actor.ts";
+import { createOutbox, type Outbox } from "../../base/events/outbox.ts";
+import { fields, u32 } from "../../base/meta/key-formats.ts";
+import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
+import { readable } from "../../base/meta/record-bytes.ts";
+import { secretFingerprint } from "../../base/meta/secret-fingerprint.ts";
+import { isSequenceNumber, lineUpForNumber, nextNumber } from "../../base/meta/settings.ts";
+import { json, table } from "../../base/meta/table.ts";
+import { savedLoginDescription } from "../../base/schema/access-token.ts";
 import { findUserById, type User, userKeys } from "../users/users.store.ts";
 
 /** Per user. Expired tokens count until they are deleted or replaced. */
@@ -25,7 +25,7 @@ export interface AccessToken {
   readonly description: string;
   /** Null if the token has all of its user's permissions. */
   readonly limit: Limit | null;
-  /** In the format of auth/robots/robot-secrets.ts. Never logged. */
+  /** In the format of access/auth/robots/robot-secrets.ts. Never logged. */
   readonly secretHash: string;
   /** Wall clock, milliseconds since the epoch. */
   readonly createdMs: number;

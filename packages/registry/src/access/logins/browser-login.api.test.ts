@@ -1,16 +1,10 @@
 // Browser sessions: their permissions, their CSRF protection, and every way in which they end.
 
 import { deepEqual, equal, match } from "node:assert/strict";
-import { adminPassword } from "../../auth/testing/auth-world.ts";
-import { createSequencer } from "../../events/sequencer.ts";
-import {
-  type Answer,
-  type Api,
-  check,
-  codeOf,
-  type Given,
-} from "../../management/testing/api-world.ts";
-import { runLoops } from "../../meta/loop-runner.ts";
+import { createSequencer } from "../../base/events/sequencer.ts";
+import { runLoops } from "../../base/meta/loop-runner.ts";
+import { type Answer, type Api, check, codeOf, type Given } from "../api/testing/api-world.ts";
+import { adminPassword } from "../auth/testing/auth-world.ts";
 import { sessionRecords } from "./sessions.store.ts";
 
 const current = "GET /api/v2.0/users/current";

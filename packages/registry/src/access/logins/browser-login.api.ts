@@ -1,13 +1,13 @@
 // Browser login and logout under /c/, the paths that Harbor's portal uses. Sessions and their CSRF
-// protection are in auth/sessions.ts.
+// protection are in access/auth/sessions.ts.
 
-import type { Identity } from "../../auth/identity.ts";
-import { isAdmin } from "../../auth/permissions/permissions.ts";
-import { csrfTokenOf, sessionCookie, sessionIn } from "../../auth/sessions.ts";
-import { commitFailed, csrfHeader, failed } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
-import { read, reply, route } from "../../management/route.ts";
-import { loginRequestSchema, userExistsRequestSchema } from "../../schema/index.ts";
+import { loginRequestSchema, userExistsRequestSchema } from "../../base/schema/index.ts";
+import { commitFailed, csrfHeader, failed } from "../api/failure.ts";
+import type { ApiReply, ApiRequest, Context } from "../api/route.ts";
+import { read, reply, route } from "../api/route.ts";
+import type { Identity } from "../auth/identity.ts";
+import { isAdmin } from "../auth/permissions/permissions.ts";
+import { csrfTokenOf, sessionCookie, sessionIn } from "../auth/sessions.ts";
 import { noPassword, proveCode, provePassword } from "../second-factor/proof.api.ts";
 import { findUser, findUserByEmail } from "../users/users.store.ts";
 

@@ -3,11 +3,11 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import test from "node:test";
-import { recheckMsDefault } from "../../auth/external/external-rechecks.ts";
-import { useMemoryProvider } from "../../auth/testing/memory-provider.ts";
-import { revalidateMs } from "../../auth/verification/credential-cache.ts";
-import { type Api, check } from "../../management/testing/api-world.ts";
-import { repository } from "../../meta/testing/meta-world.ts";
+import { repository } from "../../base/meta/testing/meta-world.ts";
+import { type Api, check } from "../api/testing/api-world.ts";
+import { recheckMsDefault } from "../auth/external/external-rechecks.ts";
+import { useMemoryProvider } from "../auth/testing/memory-provider.ts";
+import { revalidateMs } from "../auth/verification/credential-cache.ts";
 import { checkOidc } from "../oidc/testing/world.ts";
 import { startIssuer } from "../workload-identity/testing/issuer.ts";
 import {

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { trustedTime } from "@sampan/env";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { value, withMeta } from "../../meta/testing/meta-world.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { value, withMeta } from "../../base/meta/testing/meta-world.ts";
 import { createSession, sessionRecords } from "./sessions.store.ts";
 
 const hourMs = 3_600_000;

@@ -1,8 +1,8 @@
 import { deepEqual, equal } from "node:assert/strict";
 import type { AddressInfo } from "node:net";
 import { mock } from "node:test";
-import { uploadStartsMax } from "../../http/write-admission.ts";
-import { check } from "../../management/testing/api-world.ts";
+import { uploadStartsMax } from "../../base/http/write-admission.ts";
+import { check } from "../api/testing/api-world.ts";
 
 check(
   "in a storm, a push is refused a token before its login, and a pull gets one",

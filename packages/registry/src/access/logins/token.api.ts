@@ -3,12 +3,12 @@
 // containerd tries first.
 
 import type { XStatic } from "typebox/schema";
-import type { Identity, IssuedToken } from "../../auth/auth.ts";
-import { parseScopes } from "../../core/scope.ts";
-import { authFailed, foreignError, unauthorized } from "../../management/failure.ts";
-import { type ApiReply, type ApiRequest, type Context, route } from "../../management/route.ts";
-import { isoTime } from "../../management/time.ts";
-import { type ApiToken, tokenSchema } from "../../schema/index.ts";
+import { parseScopes } from "../../base/core/scope.ts";
+import { type ApiToken, tokenSchema } from "../../base/schema/index.ts";
+import { isoTime } from "../../base/schema/time.ts";
+import { authFailed, foreignError, unauthorized } from "../api/failure.ts";
+import { type ApiReply, type ApiRequest, type Context, route } from "../api/route.ts";
+import type { Identity, IssuedToken } from "../auth/auth.ts";
 
 const path = "/service/token";
 

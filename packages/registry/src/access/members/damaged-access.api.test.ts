@@ -4,28 +4,34 @@ import { deepEqual, equal, ok } from "node:assert/strict";
 import type { AddressInfo } from "node:net";
 import { trustedTime } from "@sampan/env";
 import type { Key } from "@sampan/kv/txn";
-import { basic } from "../../auth/testing/auth-world.ts";
-import { revalidateMs } from "../../auth/verification/credential-cache.ts";
-import type { ProjectName } from "../../core/project-name.ts";
-import { type Api, admin, check } from "../../management/testing/api-world.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { defaultConfiguration } from "../configuration/configuration.core.ts";
-import { allowsAnonymous, readConfiguration } from "../configuration/configuration.store.ts";
-import { baseItems, extraItems } from "../configuration/tables.store.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import {
+  findEffectiveProject,
+  policyDefaults,
+  policyMinimums,
+} from "../../base/settings/policies/policy.store.ts";
+import { projectRecords } from "../../base/settings/projects/tables.store.ts";
+import { defaultConfiguration } from "../../base/settings/system/configuration.core.ts";
+import {
+  allowsAnonymous,
+  readConfiguration,
+} from "../../base/settings/system/configuration.store.ts";
+import { baseItems, extraItems } from "../../base/settings/system/tables.store.ts";
+import {
+  remoteRegistries,
+  remoteRegistryNames,
+} from "../../remote/registries/remote-registries.store.ts";
+import { targetOf } from "../../remote/registries/target.ts";
+import { type Api, admin, check } from "../api/testing/api-world.ts";
+import { basic } from "../auth/testing/auth-world.ts";
+import { revalidateMs } from "../auth/verification/credential-cache.ts";
 import { withoutOtherIssuers } from "../groups/group-issuers.store.ts";
 import { groupRecords } from "../groups/group-records.store.ts";
 import { ensureGroups } from "../groups/groups.store.ts";
 import { accessTokens } from "../logins/access-tokens.store.ts";
 import { createSession, sessionRecords } from "../logins/sessions.store.ts";
-import { projectRecords } from "../projects/tables.store.ts";
-import { remoteRegistries, remoteRegistryNames } from "../registries/remote-registries.store.ts";
-import { targetOf } from "../registries/target.ts";
 import { roleRecords } from "../roles/role-records.store.ts";
-import {
-  findEffectiveProject,
-  policyDefaults,
-  policyMinimums,
-} from "../system-policy/policy.store.ts";
 import { membershipKeys } from "./tables.store.ts";
 
 const team = "team" as ProjectName;

@@ -1,6 +1,6 @@
 // The members of projects and their roles.
 
-import type { Feature } from "../../management/feature.ts";
+import type { Feature } from "../api/feature.ts";
 import { memberRoutes } from "./members.api.ts";
 
 export function createMembersFeature(): Feature {

@@ -1,7 +1,7 @@
 // Members over HTTP, as Harbor's clients manage them.
 
 import assert from "node:assert/strict";
-import { check, codeOf } from "../../management/testing/api-world.ts";
+import { check, codeOf } from "../api/testing/api-world.ts";
 
 const members = "/api/v2.0/projects/team/members";
 

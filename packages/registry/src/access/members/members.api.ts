@@ -3,28 +3,28 @@
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
-import { actorOf } from "../../auth/auth.ts";
-import { dnCharsMax, isSameDn } from "../../core/distinguished-name.ts";
-import { idOfRole, memberRoleOf, roleIds } from "../../core/rbac.ts";
-import { parseRepositoryLimit } from "../../core/repository-limit.ts";
-import { viaRoute } from "../../management/audit-state.ts";
-import { denyAssignment, denyMemberChange } from "../../management/delegation.ts";
-import { commitFailed, failed } from "../../management/failure.ts";
-import { pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
-import type { ApiReply, ApiRequest, Audit, Context } from "../../management/route.ts";
-import { projectIn, projectParams, read, reply, route } from "../../management/route.ts";
-import type { CommitFailure } from "../../meta/outcome.ts";
-import { pathParams } from "../../schema/api.ts";
-import type { ApiMember, ApiMemberRequest, ApiRoleRequest } from "../../schema/index.ts";
+import { dnCharsMax, isSameDn } from "../../base/core/distinguished-name.ts";
+import { idOfRole, memberRoleOf, roleIds } from "../../base/core/rbac.ts";
+import { parseRepositoryLimit } from "../../base/core/repository-limit.ts";
+import type { CommitFailure } from "../../base/meta/outcome.ts";
+import { pathParams } from "../../base/schema/api.ts";
+import type { ApiMember, ApiMemberRequest, ApiRoleRequest } from "../../base/schema/index.ts";
 import {
   arrayOf,
   memberRequestSchema,
   memberSchema,
   roleRequestSchema,
-} from "../../schema/index.ts";
+} from "../../base/schema/index.ts";
+import type { Project } from "../../base/settings/projects/projects.store.ts";
+import { viaRoute } from "../api/audit-state.ts";
+import { denyAssignment, denyMemberChange } from "../api/delegation.ts";
+import { commitFailed, failed } from "../api/failure.ts";
+import { pagedReply, pageOf, pageQuery } from "../api/paging.ts";
+import type { ApiReply, ApiRequest, Audit, Context } from "../api/route.ts";
+import { projectIn, projectParams, read, reply, route } from "../api/route.ts";
+import { actorOf } from "../auth/auth.ts";
 import { findGroupsById, groupRecords } from "../groups/group-records.store.ts";
 import { resolveGroup } from "../groups/group-request.api.ts";
-import type { Project } from "../projects/projects.store.ts";
 import { type CustomRole, findCustomRole, listCustomRoles } from "../roles/role-records.store.ts";
 import { findUser, findUserById, findUserNames } from "../users/users.store.ts";
 import {

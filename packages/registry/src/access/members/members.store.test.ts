@@ -2,10 +2,16 @@
 
 import assert from "node:assert/strict";
 import test from "node:test";
-import type { ProjectName } from "../../core/project-name.ts";
-import { failure, type MetaWorld, nowMs, value, withMeta } from "../../meta/testing/meta-world.ts";
-import { createProject } from "../projects/project-creation.store.ts";
-import { deleteProject } from "../projects/project-removal.store.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import {
+  failure,
+  type MetaWorld,
+  nowMs,
+  value,
+  withMeta,
+} from "../../base/meta/testing/meta-world.ts";
+import { createProject } from "../../projects/lifecycle/project-creation.store.ts";
+import { deleteProject } from "../../projects/lifecycle/project-removal.store.ts";
 import { createUser } from "../users/users.store.ts";
 import {
   addMember,

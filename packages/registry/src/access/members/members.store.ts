@@ -7,23 +7,23 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
-import type { ProjectName } from "../../core/project-name.ts";
-import { idOfRole, type MemberRole, memberRoleOf } from "../../core/rbac.ts";
-import { createOutbox } from "../../events/outbox.ts";
-import { readBatch } from "../../meta/batch.ts";
-import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { isSequenceNumber, lastNumber } from "../../meta/settings.ts";
-import { oneSnapshot } from "../../meta/snapshot.ts";
-import { scanRows } from "../../meta/table-scans.ts";
-import { reservedNameOf } from "../groups/group.core.ts";
-import { findGroupById, groupRecords } from "../groups/group-records.store.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { idOfRole, type MemberRole, memberRoleOf } from "../../base/core/rbac.ts";
+import { createOutbox } from "../../base/events/outbox.ts";
+import { readBatch } from "../../base/meta/batch.ts";
 import {
   findReservedId,
   idSequences,
   type NewObject,
   reservedIdMax,
-} from "../imported-ids/ids.store.ts";
-import { projectRecords } from "../projects/tables.store.ts";
+} from "../../base/meta/imported-ids.store.ts";
+import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
+import { isSequenceNumber, lastNumber } from "../../base/meta/settings.ts";
+import { oneSnapshot } from "../../base/meta/snapshot.ts";
+import { scanRows } from "../../base/meta/table-scans.ts";
+import { projectRecords } from "../../base/settings/projects/tables.store.ts";
+import { reservedNameOf } from "../groups/group.core.ts";
+import { findGroupById, groupRecords } from "../groups/group-records.store.ts";
 import { findCustomRole, findRoleName, roleRecords } from "../roles/role-records.store.ts";
 import { userIds, userRecords } from "../users/tables.store.ts";
 import { findUserById } from "../users/users.store.ts";
@@ -42,7 +42,7 @@ export const membersMax = 2_000;
 
 export interface Assignment {
   readonly role: MemberRole;
-  /** The limit (core/repository-limit.ts). Absent for the whole project. */
+  /** The limit (base/core/repository-limit.ts). Absent for the whole project. */
   readonly repositories?: readonly string[] | undefined;
   /** Absent if the ID follows from that of the user or group (`memberIdOf`). */
   readonly memberId?: number | undefined;

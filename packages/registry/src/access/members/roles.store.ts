@@ -2,11 +2,11 @@
 // Every decision about what a user may see or do reads roles from here.
 
 import type { Reader } from "@sampan/kv/txn";
-import type { ProjectPermission } from "../../core/permission.ts";
-import type { ProjectName } from "../../core/project-name.ts";
-import { type MemberRole, permissionsOfRole, type RoleGrant } from "../../core/rbac.ts";
-import { readBatch } from "../../meta/batch.ts";
-import { ignoreUnreadable } from "../../meta/record-bytes.ts";
+import type { ProjectPermission } from "../../base/core/permission.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { type MemberRole, permissionsOfRole, type RoleGrant } from "../../base/core/rbac.ts";
+import { readBatch } from "../../base/meta/batch.ts";
+import { ignoreUnreadable } from "../../base/meta/record-bytes.ts";
 import { findCustomRole } from "../roles/role-records.store.ts";
 import { type UserRecord, userRecords } from "../users/tables.store.ts";
 import type { User } from "../users/users.store.ts";

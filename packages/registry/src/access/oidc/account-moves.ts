@@ -3,10 +3,10 @@
 
 import { type Env, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { ExternalProfile } from "../../auth/external/login-provider.ts";
-import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import type { ApiOidcMoveResult } from "../../schema/index.ts";
+import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import type { ApiOidcMoveResult } from "../../base/schema/index.ts";
+import type { ExternalProfile } from "../auth/external/login-provider.ts";
 import { moveGroups } from "../groups/group-issuers.store.ts";
 import {
   changeIssuer,

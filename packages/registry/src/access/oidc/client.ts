@@ -4,10 +4,10 @@
 import { hash } from "node:crypto";
 import { type Env, err, errorCode, errorMessage, IoError, ok, type Result } from "@sampan/env";
 import * as openid from "openid-client";
-import type { Claims } from "./claims.core.ts";
+import type { Claims } from "../../base/settings/values/claims.core.ts";
+import { unsafeUrlReason } from "../../base/settings/values/issuer-url.core.ts";
 import type { Tokens } from "./grant-secrets.core.ts";
 import { type FetchedGroups, fetchGraphGroups } from "./group-overage.ts";
-import { unsafeUrlReason } from "./issuer-url.core.ts";
 import { type IssuerMetadata, type Issuers, issuerLimits } from "./issuers.ts";
 
 /** The random values that tie a response of the provider to the browser that started the sign-in. */

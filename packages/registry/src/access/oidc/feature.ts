@@ -3,10 +3,10 @@
 import type { Env } from "@sampan/env";
 import { bindChecks } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
-import type { Feature } from "../../management/feature.ts";
-import { withDeps } from "../../management/route.ts";
-import { loop } from "../../meta/loop.ts";
-import { issuerName } from "./issuer-url.core.ts";
+import { loop } from "../../base/meta/loop.ts";
+import { issuerName } from "../../base/settings/values/issuer-url.core.ts";
+import type { Feature } from "../api/feature.ts";
+import { withDeps } from "../api/route.ts";
 import { keepGrantsAlive } from "./keep-alive.job.ts";
 import { oidcRoutes } from "./oidc.api.ts";
 import { oidcGroupsByName, oidcGroupsUnreadable, oidcUnreachable } from "./oidc.health.ts";

@@ -3,12 +3,12 @@
 import { hash } from "node:crypto";
 import type { Env, Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { CommitFailure } from "../../meta/outcome.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import type { Configuration } from "../configuration/configuration.core.ts";
+import type { CommitFailure } from "../../base/meta/outcome.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import type { Configuration } from "../../base/settings/system/configuration.core.ts";
+import { issuerName } from "../../base/settings/values/issuer-url.core.ts";
 import type { Secrets } from "./grant-secrets.core.ts";
 import { findGrant, type Grant, type GrantId, grantPurpose } from "./grants.store.ts";
-import { issuerName } from "./issuer-url.core.ts";
 import { openJson, sealJson } from "./sealed-json.ts";
 
 export function grantIdOf(configuration: Configuration, subject: string): GrantId {

@@ -6,9 +6,9 @@
 import { err, isDueAt, ok, type Result } from "@sampan/env";
 import type { Reader, Snapshot, Store, Transaction } from "@sampan/kv/txn";
 import { computeDigest, type Digest } from "@sampan/oci/model";
-import { digest } from "../../meta/key-formats.ts";
-import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { json, table } from "../../meta/table.ts";
+import { digest } from "../../base/meta/key-formats.ts";
+import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
+import { json, table } from "../../base/meta/table.ts";
 
 export interface GrantId {
   readonly issuer: string;

@@ -1,8 +1,8 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import test from "node:test";
-import { outageMsMax, recheckMsDefault } from "../../auth/external/external-rechecks.ts";
-import { findingsOf } from "../../management/testing/findings.ts";
-import { startReceiver } from "../webhooks/testing/receiver.ts";
+import { startReceiver } from "../../delivery/webhooks/testing/receiver.ts";
+import { findingsOf } from "../api/testing/findings.ts";
+import { outageMsMax, recheckMsDefault } from "../auth/external/external-rechecks.ts";
 import { checkOidc, type World } from "./testing/world.ts";
 
 /** Makes the provider send an overage claim, with a Graph whose second page has the admin group. */

@@ -3,11 +3,11 @@
 
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { snapshotPerRead, withSnapshot } from "../../meta/snapshot.ts";
-import { readConfiguration } from "../configuration/configuration.store.ts";
+import { snapshotPerRead, withSnapshot } from "../../base/meta/snapshot.ts";
+import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
+import { issuerName } from "../../base/settings/values/issuer-url.core.ts";
 import { findExternalUser } from "../users/external-users.store.ts";
 import { changeGrant, type Grant, oidcGrants } from "./grants.store.ts";
-import { issuerName } from "./issuer-url.core.ts";
 import type { OidcProvider } from "./provider.ts";
 
 /** How long a person has to finish a sign-in, and then to choose a user name. */

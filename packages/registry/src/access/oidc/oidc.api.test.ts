@@ -1,11 +1,11 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
-import { basic } from "../../auth/testing/auth-world.ts";
-import { codeOf } from "../../management/testing/api-world.ts";
-import { runTransaction } from "../../meta/outcome.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { disablePolicies } from "../backup/restore-policies.ts";
-import { baseItems } from "../configuration/tables.store.ts";
-import { unverifiedClaims } from "./claims.core.ts";
+import { runTransaction } from "../../base/meta/outcome.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { baseItems } from "../../base/settings/system/tables.store.ts";
+import { unverifiedClaims } from "../../base/settings/values/claims.core.ts";
+import { disablePolicies } from "../../recovery/backup/restore-policies.ts";
+import { codeOf } from "../api/testing/api-world.ts";
+import { basic } from "../auth/testing/auth-world.ts";
 import { issuerLimits } from "./issuers.ts";
 import { keepGrantsAlive } from "./keep-alive.job.ts";
 import { createOidcProvider, exchangeLimits } from "./provider.ts";

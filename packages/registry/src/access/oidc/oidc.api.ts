@@ -1,12 +1,7 @@
 // The routes of OIDC sign-in, at the paths that Harbor uses, the test of a provider's URL, and the
 // move of accounts to a new URL.
 
-import { actorOf } from "../../auth/identity.ts";
-import { denyIfExpiring } from "../../management/delegation.ts";
-import { commitFailed, failed } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
-import { read, reply, route } from "../../management/route.ts";
-import type { ApiOidcIssuer, ApiOidcMove, ApiOidcMoveResult } from "../../schema/index.ts";
+import type { ApiOidcIssuer, ApiOidcMove, ApiOidcMoveResult } from "../../base/schema/index.ts";
 import {
   arrayOf,
   oidcIssuerSchema,
@@ -14,10 +9,15 @@ import {
   oidcMoveSchema,
   oidcOnboardSchema,
   oidcPingSchema,
-} from "../../schema/index.ts";
-import { readConfiguration } from "../configuration/configuration.store.ts";
+} from "../../base/schema/index.ts";
+import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
+import { issuerName } from "../../base/settings/values/issuer-url.core.ts";
+import { denyIfExpiring } from "../api/delegation.ts";
+import { commitFailed, failed } from "../api/failure.ts";
+import type { ApiReply, ApiRequest, Context } from "../api/route.ts";
+import { read, reply, route } from "../api/route.ts";
+import { actorOf } from "../auth/identity.ts";
 import { countAccountsByIssuer, moveAccounts } from "./account-moves.ts";
-import { issuerName } from "./issuer-url.core.ts";
 import type { OidcDeps } from "./sign-in.api.ts";
 
 const handlers = () => import("./sign-in.api.ts");

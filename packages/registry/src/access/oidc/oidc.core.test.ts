@@ -1,9 +1,14 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import test from "node:test";
-import { type Claims, claimOf, profileOf, usedClaims } from "./claims.core.ts";
+import {
+  type Claims,
+  claimOf,
+  profileOf,
+  usedClaims,
+} from "../../base/settings/values/claims.core.ts";
+import { groupFilterOf } from "../../base/settings/values/group-filter.core.ts";
+import { unsafeUrlReason } from "../../base/settings/values/issuer-url.core.ts";
 import { type Secrets, sparesFrom, sparesMax, withNextSpare } from "./grant-secrets.core.ts";
-import { groupFilterOf } from "./group-filter.core.ts";
-import { unsafeUrlReason } from "./issuer-url.core.ts";
 import { configuredParameters, portalPath } from "./redirects.core.ts";
 
 test("a redirect stays on the portal", () => {

@@ -1,8 +1,8 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import test from "node:test";
-import { check } from "../../management/testing/api-world.ts";
-import { findingsOf } from "../../management/testing/findings.ts";
-import { startReceiver } from "../webhooks/testing/receiver.ts";
+import { startReceiver } from "../../delivery/webhooks/testing/receiver.ts";
+import { check } from "../api/testing/api-world.ts";
+import { findingsOf } from "../api/testing/findings.ts";
 
 check("a provider in use is a finding while it serves a maintenance page", async (api) => {
   let page = "<h1>Back soon</h1>";

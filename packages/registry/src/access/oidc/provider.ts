@@ -5,16 +5,10 @@ import { isDeepStrictEqual } from "node:util";
 import { type Env, err, ok, type Result } from "@sampan/env";
 import { Semaphore } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
-import type {
-  BearerVerdict,
-  ExternalProfile,
-  RecheckVerdict,
-} from "../../auth/external/login-provider.ts";
-import { defaultStarts } from "../../meta/default-starts.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import type { Configuration } from "../configuration/configuration.core.ts";
-import { readClaimPaths, readGroupFilter } from "../configuration/configuration.store.ts";
-import { readConfigurationSecret } from "../configuration/configuration-secrets.ts";
+import { defaultStarts } from "../../base/meta/default-starts.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import type { Configuration } from "../../base/settings/system/configuration.core.ts";
+import { readClaimPaths, readGroupFilter } from "../../base/settings/system/configuration.store.ts";
 import {
   type Claims,
   claimItems,
@@ -26,7 +20,15 @@ import {
   usedClaims,
   valueAt,
   withoutGroups,
-} from "./claims.core.ts";
+} from "../../base/settings/values/claims.core.ts";
+import { defaultGroupAgeMs, parseGroupAge } from "../../base/settings/values/group-age.core.ts";
+import type { GroupFilter } from "../../base/settings/values/group-filter.core.ts";
+import type {
+  BearerVerdict,
+  ExternalProfile,
+  RecheckVerdict,
+} from "../auth/external/login-provider.ts";
+import { readConfigurationSecret } from "../keys/configuration-secrets.ts";
 import {
   type Challenge,
   type ClientFailure,
@@ -44,8 +46,6 @@ import {
   leaseGrant,
   putGrant,
 } from "./grants.store.ts";
-import { defaultGroupAgeMs, parseGroupAge } from "./group-age.core.ts";
-import type { GroupFilter } from "./group-filter.core.ts";
 import { createIssuers, issuerLimits } from "./issuers.ts";
 import { createOverageLog, type OverageLog } from "./overage-log.ts";
 

@@ -2,18 +2,18 @@
 // sign-in is in an encrypted cookie, so a visitor stores nothing and any registry can continue it.
 
 import { ok, type Result } from "@sampan/env";
-import type { ActiveProvider } from "../../auth/external/external-logins.ts";
-import type { Identity } from "../../auth/identity.ts";
-import { csrfTokenOf, sessionCookie, sessionIn } from "../../auth/sessions.ts";
-import { commitFailed, csrfHeader, failed } from "../../management/failure.ts";
-import { type ApiReply, type ApiRequest, type Context, read } from "../../management/route.ts";
-import type { CommitFailure } from "../../meta/outcome.ts";
-import type { ApiOidcError, ApiOidcOnboard } from "../../schema/index.ts";
+import type { CommitFailure } from "../../base/meta/outcome.ts";
+import type { ApiOidcError, ApiOidcOnboard } from "../../base/schema/index.ts";
+import { issuedMsOf, unverifiedClaims } from "../../base/settings/values/claims.core.ts";
+import { commitFailed, csrfHeader, failed } from "../api/failure.ts";
+import { type ApiReply, type ApiRequest, type Context, read } from "../api/route.ts";
+import type { ActiveProvider } from "../auth/external/external-logins.ts";
+import type { Identity } from "../auth/identity.ts";
+import { csrfTokenOf, sessionCookie, sessionIn } from "../auth/sessions.ts";
 import { endIdTokens } from "../users/external-users.store.ts";
 import { userNameProblem } from "../users/user-profile.core.ts";
 import { findUserById } from "../users/users.store.ts";
 import { findUnmovedAccount } from "./account-moves.ts";
-import { issuedMsOf, unverifiedClaims } from "./claims.core.ts";
 import type { Challenge } from "./client.ts";
 import { signInMs } from "./keep-alive.job.ts";
 import { openLogoutHint, sealLogoutHint } from "./logout-hint.ts";

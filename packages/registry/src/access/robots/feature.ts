@@ -3,7 +3,7 @@
 import type { Env } from "@sampan/env";
 import { bindChecks } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
-import type { Feature } from "../../management/feature.ts";
+import type { Feature } from "../api/feature.ts";
 import { permissionRoutes } from "./permissions.api.ts";
 import { robotRoutes } from "./robots.api.ts";
 import { robotExpiry } from "./robots.health.ts";

@@ -2,12 +2,12 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
-import { createOutbox } from "../../events/outbox.ts";
-import { fields, u32 } from "../../meta/key-formats.ts";
-import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { readable } from "../../meta/record-bytes.ts";
-import { json, table } from "../../meta/table.ts";
-import { rowsIn } from "../../meta/table-scans.ts";
+import { createOutbox } from "../../base/events/outbox.ts";
+import { fields, u32 } from "../../base/meta/key-formats.ts";
+import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
+import { readable } from "../../base/meta/record-bytes.ts";
+import { json, table } from "../../base/meta/table.ts";
+import { rowsIn } from "../../base/meta/table-scans.ts";
 import {
   disableEncodedRobot,
   nameInSystem,

@@ -1,11 +1,11 @@
 // GET /api/v2.0/permissions lists the permissions that a robot can be given.
 
-import type { Identity } from "../../auth/auth.ts";
-import { isAdmin } from "../../auth/permissions/permissions.ts";
-import { projectCatalogue, systemCatalogue } from "../../core/robot-permissions.ts";
-import { failed } from "../../management/failure.ts";
-import { type Context, read, reply, route } from "../../management/route.ts";
-import { type ApiPermissions, permissionsSchema } from "../../schema/index.ts";
+import { projectCatalogue, systemCatalogue } from "../../base/core/robot-permissions.ts";
+import { type ApiPermissions, permissionsSchema } from "../../base/schema/index.ts";
+import { failed } from "../api/failure.ts";
+import { type Context, read, reply, route } from "../api/route.ts";
+import type { Identity } from "../auth/auth.ts";
+import { isAdmin } from "../auth/permissions/permissions.ts";
 import { listRoles, withOwnPermissions } from "../members/roles.store.ts";
 
 export const permissionRoutes = [

@@ -2,23 +2,23 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
-import { actorOf, type Identity } from "../../auth/auth.ts";
-import { isAdmin, subjectIn } from "../../auth/permissions/permissions.ts";
-import type { ProjectPermission, SystemPermission } from "../../core/permission.ts";
-import { parseProjectName } from "../../core/project-name.ts";
-import type { RobotGrant } from "../../core/rbac.ts";
-import { isLimited, limitablePermissions } from "../../core/rbac.ts";
-import { parseRepositoryLimit } from "../../core/repository-limit.ts";
+import type { ProjectPermission, SystemPermission } from "../../base/core/permission.ts";
+import { parseProjectName } from "../../base/core/project-name.ts";
+import type { RobotGrant } from "../../base/core/rbac.ts";
+import { isLimited, limitablePermissions } from "../../base/core/rbac.ts";
+import { parseRepositoryLimit } from "../../base/core/repository-limit.ts";
 import {
   inheritedLimit,
   missingForRobot,
   projectCatalogue,
   systemCatalogue,
-} from "../../core/robot-permissions.ts";
-import { failed } from "../../management/failure.ts";
-import type { ApiReply } from "../../management/route.ts";
-import type { ApiRobotPermission } from "../../schema/index.ts";
-import { findProject, type Project } from "../projects/projects.store.ts";
+} from "../../base/core/robot-permissions.ts";
+import type { ApiRobotPermission } from "../../base/schema/index.ts";
+import { findProject, type Project } from "../../base/settings/projects/projects.store.ts";
+import { failed } from "../api/failure.ts";
+import type { ApiReply } from "../api/route.ts";
+import { actorOf, type Identity } from "../auth/auth.ts";
+import { isAdmin, subjectIn } from "../auth/permissions/permissions.ts";
 import type { Robot } from "./robots.store.ts";
 
 export interface Wanted {

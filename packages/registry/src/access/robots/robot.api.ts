@@ -1,9 +1,9 @@
 // Converts a robot's record to its form in the API.
 
 import type { Reader } from "@sampan/kv/txn";
-import { isoTime } from "../../management/time.ts";
-import type { ApiRobot, ApiRobotPermission } from "../../schema/index.ts";
-import { findProjectNames } from "../projects/projects.store.ts";
+import type { ApiRobot, ApiRobotPermission } from "../../base/schema/index.ts";
+import { isoTime } from "../../base/schema/time.ts";
+import { findProjectNames } from "../../base/settings/projects/projects.store.ts";
 import { expiryOf, nameInSystem, type Robot } from "./robots.store.ts";
 
 /** `prefix` is the configured `robot_name_prefix`. */

@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { decodeJwt } from "jose";
-import { createAuth } from "../../auth/auth.ts";
-import { basic } from "../../auth/testing/auth-world.ts";
-import { type Api, check, codeOf } from "../../management/testing/api-world.ts";
+import { type Api, check, codeOf } from "../api/testing/api-world.ts";
+import { createAuth } from "../auth/auth.ts";
+import { basic } from "../auth/testing/auth-world.ts";
 
 const robots = "/api/v2.0/robots";
 const pull = { resource: "repository", action: "pull" };

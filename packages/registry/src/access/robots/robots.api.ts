@@ -3,47 +3,47 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { XStatic } from "typebox/schema";
-import { robotNameGrammar } from "../../auth/robots/robot-login.ts";
-import {
-  type MadeSecret,
-  makeRobotSecret,
-  robotSecretWeakness,
-} from "../../auth/robots/robot-secrets.ts";
-import type { Action } from "../../core/permission.ts";
-import { allRepositories, type RepositoryFilter } from "../../core/repository-limit.ts";
-import { addsPermissions, isWithinLimit } from "../../core/robot-permissions.ts";
-import { viaRoute } from "../../management/audit-state.ts";
-import { authorize } from "../../management/authorization.ts";
-import { denyIfOutlived, durationDaysWithin } from "../../management/delegation.ts";
-import { authFailed, commitFailed, failed } from "../../management/failure.ts";
-import {
-  type Condition,
-  comparatorOf,
-  type Filtered,
-  matches,
-  parseFilter,
-} from "../../management/filter.ts";
-import { type PageQuery, pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
-import type { ApiReply, ApiRequest, Audit, Context, ListReply } from "../../management/route.ts";
-import { changeBy, read, reply, route } from "../../management/route.ts";
-import { isoTime } from "../../management/time.ts";
-import { withWarnings } from "../../management/unapplied.ts";
-import type { CommitFailure } from "../../meta/outcome.ts";
-import { pathParams } from "../../schema/api.ts";
+import type { Action } from "../../base/core/permission.ts";
+import { allRepositories, type RepositoryFilter } from "../../base/core/repository-limit.ts";
+import { addsPermissions, isWithinLimit } from "../../base/core/robot-permissions.ts";
+import type { CommitFailure } from "../../base/meta/outcome.ts";
+import { pathParams } from "../../base/schema/api.ts";
 import type {
   ApiRobot,
   ApiRobotCreated,
   ApiRobotRequest,
   ApiRobotSecret,
-} from "../../schema/index.ts";
+} from "../../base/schema/index.ts";
 import {
   arrayOf,
   robotCreatedSchema,
   robotRequestSchema,
   robotSchema,
   robotSecretSchema,
-} from "../../schema/index.ts";
-import { readConfiguration } from "../configuration/configuration.store.ts";
+} from "../../base/schema/index.ts";
+import { isoTime } from "../../base/schema/time.ts";
+import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
+import { viaRoute } from "../api/audit-state.ts";
+import { authorize } from "../api/authorization.ts";
+import { denyIfOutlived, durationDaysWithin } from "../api/delegation.ts";
+import { authFailed, commitFailed, failed } from "../api/failure.ts";
+import {
+  type Condition,
+  comparatorOf,
+  type Filtered,
+  matches,
+  parseFilter,
+} from "../api/filter.ts";
+import { type PageQuery, pagedReply, pageOf, pageQuery } from "../api/paging.ts";
+import type { ApiReply, ApiRequest, Audit, Context, ListReply } from "../api/route.ts";
+import { changeBy, read, reply, route } from "../api/route.ts";
+import { withWarnings } from "../api/unapplied.ts";
+import { robotNameGrammar } from "../auth/robots/robot-login.ts";
+import {
+  type MadeSecret,
+  makeRobotSecret,
+  robotSecretWeakness,
+} from "../auth/robots/robot-secrets.ts";
 import { apiRobot, creatorTypeOf } from "./robot.api.ts";
 import { denyRobotTakeover, limitWarnings, readGrants } from "./robot-grants.api.ts";
 import {

@@ -1,6 +1,6 @@
 import { equal, match } from "node:assert/strict";
-import { check } from "../../management/testing/api-world.ts";
-import { findingsOf } from "../../management/testing/findings.ts";
+import { check } from "../api/testing/api-world.ts";
+import { findingsOf } from "../api/testing/findings.ts";
 
 check("a long-lived robot is a finding in the weeks before and after its expiry", async (api) => {
   const access = [{ resource: "repository", action: "pull" }];

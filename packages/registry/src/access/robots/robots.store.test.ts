@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import test from "node:test";
-import type { ProjectName } from "../../core/project-name.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
 import {
   failure,
   type MetaWorld,
@@ -11,10 +11,10 @@ import {
   undeterminedOnce,
   value,
   withMeta,
-} from "../../meta/testing/meta-world.ts";
-import { createProject } from "../projects/project-creation.store.ts";
-import { deleteProject } from "../projects/project-removal.store.ts";
-import type { Project } from "../projects/projects.store.ts";
+} from "../../base/meta/testing/meta-world.ts";
+import type { Project } from "../../base/settings/projects/projects.store.ts";
+import { createProject } from "../../projects/lifecycle/project-creation.store.ts";
+import { deleteProject } from "../../projects/lifecycle/project-removal.store.ts";
 import {
   changeRobot,
   createRobot,

@@ -5,17 +5,17 @@
 import { isDeepStrictEqual } from "node:util";
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
-import { isLimited } from "../../core/rbac.ts";
-import type { Actor } from "../../events/actor.ts";
-import { createOutbox } from "../../events/outbox.ts";
-import { readBatch } from "../../meta/batch.ts";
-import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { readable } from "../../meta/record-bytes.ts";
-import { isSequenceNumber, lineUpForNumber, nextNumber } from "../../meta/settings.ts";
-import { scanValues } from "../../meta/table-scans.ts";
-import { idSequences, takeId } from "../imported-ids/ids.store.ts";
-import { findProject } from "../projects/projects.store.ts";
-import { projectRecords } from "../projects/tables.store.ts";
+import { isLimited } from "../../base/core/rbac.ts";
+import type { Actor } from "../../base/events/actor.ts";
+import { createOutbox } from "../../base/events/outbox.ts";
+import { readBatch } from "../../base/meta/batch.ts";
+import { idSequences, takeId } from "../../base/meta/imported-ids.store.ts";
+import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
+import { readable } from "../../base/meta/record-bytes.ts";
+import { isSequenceNumber, lineUpForNumber, nextNumber } from "../../base/meta/settings.ts";
+import { scanValues } from "../../base/meta/table-scans.ts";
+import { findProject } from "../../base/settings/projects/projects.store.ts";
+import { projectRecords } from "../../base/settings/projects/tables.store.ts";
 import { workloadRules } from "../workload-identity/tables.store.ts";
 import {
   type Robot,

@@ -1,11 +1,11 @@
 // The records of robot accounts, and the index of their names.
 
-import type { ProjectName } from "../../core/project-name.ts";
-import type { RobotGrant } from "../../core/rbac.ts";
-import { fields, text, u32 } from "../../meta/key-formats.ts";
-import { json, type Repair, type Table, table } from "../../meta/table.ts";
-import { findRow } from "../../meta/table-scans.ts";
-import { projectIds } from "../projects/tables.store.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import type { RobotGrant } from "../../base/core/rbac.ts";
+import { fields, text, u32 } from "../../base/meta/key-formats.ts";
+import { json, type Repair, type Table, table } from "../../base/meta/table.ts";
+import { findRow } from "../../base/meta/table-scans.ts";
+import { projectIds } from "../../base/settings/projects/tables.store.ts";
 import { firstAdminId } from "../users/tables.store.ts";
 
 export interface Robot {
@@ -19,7 +19,7 @@ export interface Robot {
   readonly durationDays: number;
   readonly disabled: boolean;
   readonly grants: readonly RobotGrant[];
-  /** In the format of auth/robots/robot-secrets.ts. Never logged. */
+  /** In the format of access/auth/robots/robot-secrets.ts. Never logged. */
   readonly secretHash: string;
   readonly creator: { readonly type: "user" | "robot"; readonly id: number };
   /** The creator's name at the time. Records of 0.4.0 lack this field and the next. */

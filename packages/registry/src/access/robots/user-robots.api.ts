@@ -2,10 +2,10 @@
 // of a deleted user, so a client can end the user's access first and then miss no new robot.
 
 import type { Key, Reader } from "@sampan/kv/txn";
-import { actorOf } from "../../auth/auth.ts";
-import { failed } from "../../management/failure.ts";
-import { type Context, type ListReply, read, reply, route } from "../../management/route.ts";
-import { type ApiUserRobot, arrayOf, userRobotSchema } from "../../schema/index.ts";
+import { type ApiUserRobot, arrayOf, userRobotSchema } from "../../base/schema/index.ts";
+import { failed } from "../api/failure.ts";
+import { type Context, type ListReply, read, reply, route } from "../api/route.ts";
+import { actorOf } from "../auth/auth.ts";
 import { userParams } from "../users/users.api.ts";
 import { disableKeptRobot, scanKeptRobots } from "./kept-robots.store.ts";
 import { robotFailed } from "./robots.api.ts";

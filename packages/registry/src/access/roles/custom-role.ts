@@ -1,7 +1,7 @@
 // The rules for the name and the permissions of a custom role.
 
-import { permissionsOfRole } from "../../core/rbac.ts";
-import { builtInRoleNamed } from "../../schema/role.ts";
+import { permissionsOfRole } from "../../base/core/rbac.ts";
+import { builtInRoleNamed } from "../../base/schema/role.ts";
 
 /** No role has more than a project administrator, who can therefore give every role. */
 export const roleCatalogue: ReadonlySet<string> = permissionsOfRole("projectAdmin");

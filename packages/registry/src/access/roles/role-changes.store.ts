@@ -3,11 +3,11 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
-import type { Actor } from "../../events/actor.ts";
-import { createOutbox } from "../../events/outbox.ts";
-import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { lastNumbers, nextNumber } from "../../meta/settings.ts";
-import { customRolesMax } from "../../schema/role.ts";
+import type { Actor } from "../../base/events/actor.ts";
+import { createOutbox } from "../../base/events/outbox.ts";
+import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
+import { lastNumbers, nextNumber } from "../../base/meta/settings.ts";
+import { customRolesMax } from "../../base/schema/role.ts";
 import { findProjectsWithRole } from "../members/members.store.ts";
 import {
   type CustomRole,

@@ -2,11 +2,11 @@
 
 import { deepEqual, equal, match, notEqual } from "node:assert/strict";
 import test from "node:test";
-import { basic } from "../../auth/testing/auth-world.ts";
-import { revalidateMs } from "../../auth/verification/credential-cache.ts";
-import { type Api, admin, check } from "../../management/testing/api-world.ts";
-import { auditEntries } from "../../management/testing/audit-entries.ts";
-import { makeCustomMember, withRegistry } from "../../management/testing/matrix-world.ts";
+import { type Api, admin, check } from "../api/testing/api-world.ts";
+import { auditEntries } from "../api/testing/audit-entries.ts";
+import { makeCustomMember, withRegistry } from "../api/testing/matrix-world.ts";
+import { basic } from "../auth/testing/auth-world.ts";
+import { revalidateMs } from "../auth/verification/credential-cache.ts";
 
 const members = "/projects/team/members";
 

@@ -2,15 +2,9 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { XStatic } from "typebox/schema";
-import type { ProjectPermission } from "../../core/permission.ts";
-import { permissionsOfRole, type Role, roleIds } from "../../core/rbac.ts";
-import { viaRoute } from "../../management/audit-state.ts";
-import { administers, denyIfExpiring } from "../../management/delegation.ts";
-import { commitFailed, failed } from "../../management/failure.ts";
-import { pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
-import type { ApiReply, ApiRequest, Audit, Context } from "../../management/route.ts";
-import { changeBy, read, reply, route } from "../../management/route.ts";
-import { pathParams } from "../../schema/api.ts";
+import type { ProjectPermission } from "../../base/core/permission.ts";
+import { permissionsOfRole, type Role, roleIds } from "../../base/core/rbac.ts";
+import { pathParams } from "../../base/schema/api.ts";
 import {
   type ApiRole,
   type ApiRoleChange,
@@ -21,7 +15,13 @@ import {
   roleChangeSchema,
   roleSchema,
   withImpliedPermissions,
-} from "../../schema/index.ts";
+} from "../../base/schema/index.ts";
+import { viaRoute } from "../api/audit-state.ts";
+import { administers, denyIfExpiring } from "../api/delegation.ts";
+import { commitFailed, failed } from "../api/failure.ts";
+import { pagedReply, pageOf, pageQuery } from "../api/paging.ts";
+import type { ApiReply, ApiRequest, Audit, Context } from "../api/route.ts";
+import { changeBy, read, reply, route } from "../api/route.ts";
 import { findPermissions } from "../members/roles.store.ts";
 import { permissionsProblem, roleNameProblem } from "./custom-role.ts";
 import {

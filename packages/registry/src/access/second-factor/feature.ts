@@ -3,7 +3,7 @@
 import type { Env } from "@sampan/env";
 import { bindChecks } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
-import type { Feature } from "../../management/feature.ts";
+import type { Feature } from "../api/feature.ts";
 import { secondFactorRoutes } from "./second-factor.api.ts";
 import { passwordWithoutCode } from "./second-factor.health.ts";
 

@@ -1,20 +1,14 @@
 // Checks the password and the code in a request's body, for the routes under /c/.
 
 import { type Env, err, ok, type Result } from "@sampan/env";
-import { secondFactorMissing, tooMany, wrongPassword } from "../../auth/failure.ts";
-import type { Identity } from "../../auth/identity.ts";
-import { userIdentity } from "../../auth/verification/revalidation.ts";
-import {
-  authFailed,
-  commitFailed,
-  failed,
-  unauthorized,
-  withCode,
-} from "../../management/failure.ts";
-import { type ApiReply, type ApiRequest, type Context, read } from "../../management/route.ts";
-import { isoTime } from "../../management/time.ts";
-import { secretFingerprint } from "../../meta/secret-fingerprint.ts";
-import type { ApiLoginRequest } from "../../schema/index.ts";
+import { secretFingerprint } from "../../base/meta/secret-fingerprint.ts";
+import type { ApiLoginRequest } from "../../base/schema/index.ts";
+import { isoTime } from "../../base/schema/time.ts";
+import { authFailed, commitFailed, failed, unauthorized, withCode } from "../api/failure.ts";
+import { type ApiReply, type ApiRequest, type Context, read } from "../api/route.ts";
+import { secondFactorMissing, tooMany, wrongPassword } from "../auth/failure.ts";
+import type { Identity } from "../auth/identity.ts";
+import { userIdentity } from "../auth/verification/revalidation.ts";
 import { findUserById, type User } from "../users/users.store.ts";
 import { type FactorFailure, spendCode } from "./factors.ts";
 import { readRequirement } from "./requirement.store.ts";

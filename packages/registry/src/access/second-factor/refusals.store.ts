@@ -3,8 +3,8 @@
 
 import { ok } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
-import { runTransaction } from "../../meta/outcome.ts";
-import { setting } from "../../meta/table.ts";
+import { runTransaction } from "../../base/meta/outcome.ts";
+import { setting } from "../../base/meta/table.ts";
 
 export interface Refusal {
   readonly userId: number;

@@ -1,9 +1,9 @@
 // Checks a change of the setting `second_factor_required`.
 
-import { type Identity, passwordRefOf } from "../../auth/identity.ts";
-import { denyIfExpiring } from "../../management/delegation.ts";
-import { failed } from "../../management/failure.ts";
-import type { ApiReply, Context } from "../../management/route.ts";
+import { denyIfExpiring } from "../api/delegation.ts";
+import { failed } from "../api/failure.ts";
+import type { ApiReply, Context } from "../api/route.ts";
+import { type Identity, passwordRefOf } from "../auth/identity.ts";
 
 /** Returns the reply that refuses the new value, or null. */
 export function denyRequirement(

@@ -1,8 +1,8 @@
 // Reads the setting `second_factor_required` for a password login.
 
 import type { Reader } from "@sampan/kv/txn";
-import { ignoreUnreadable } from "../../meta/record-bytes.ts";
-import { readConfiguration } from "../configuration/configuration.store.ts";
+import { ignoreUnreadable } from "../../base/meta/record-bytes.ts";
+import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
 
 /**
  * A damaged record requires nothing, so that an administrator can log in to repair it. That gives no

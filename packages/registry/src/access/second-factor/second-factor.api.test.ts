@@ -1,23 +1,17 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { ok as done } from "@sampan/env";
 import { TOTP } from "otpauth";
-import { createAuth } from "../../auth/auth.ts";
-import { resetPassword } from "../../auth/first-start.ts";
-import { adminPassword, basic } from "../../auth/testing/auth-world.ts";
-import {
-  type Answer,
-  type Api,
-  admin,
-  check,
-  type Given,
-} from "../../management/testing/api-world.ts";
-import { runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { errorCodeHeader } from "../../schema/error-codes.ts";
+import { runTransaction } from "../../base/meta/outcome.ts";
+import { decodeJson, encodeJson } from "../../base/meta/record-bytes.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { errorCodeHeader } from "../../base/schema/error-codes.ts";
+import { resetPassword } from "../../operation/startup/first-start.ts";
+import { type Answer, type Api, admin, check, type Given } from "../api/testing/api-world.ts";
+import { createAuth } from "../auth/auth.ts";
+import { adminPassword, basic } from "../auth/testing/auth-world.ts";
 import { userRecords } from "../users/tables.store.ts";
 import { findUser, putUser, type User } from "../users/users.store.ts";
-import { createLazyRuleMatcher } from "../workload-identity/index.ts";
+import { createLazyRuleMatcher } from "../workload-identity/feature.ts";
 
 const me = "GET /api/v2.0/users/current";
 

@@ -2,19 +2,11 @@
 // who must enrol has no session yet, and a stolen session or token must not be able to change the factor.
 
 import { err, type Result } from "@sampan/env";
-import { actorOf } from "../../auth/identity.ts";
-import { isAdmin } from "../../auth/permissions/permissions.ts";
-import { userIdentity } from "../../auth/verification/revalidation.ts";
-import { viaRoute } from "../../management/audit-state.ts";
-import { denyIfExpiring } from "../../management/delegation.ts";
-import { commitFailed, failed, withCode } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
-import { reply, route } from "../../management/route.ts";
 import type {
   ApiAccessTokenCreated,
   ApiEnrolmentRequest,
   ApiRecoveryCodes,
-} from "../../schema/index.ts";
+} from "../../base/schema/index.ts";
 import {
   accessTokenCreatedSchema,
   authenticatorKeySchema,
@@ -22,7 +14,15 @@ import {
   loginRequestSchema,
   recoveryCodesSchema,
   tokenLoginRequestSchema,
-} from "../../schema/index.ts";
+} from "../../base/schema/index.ts";
+import { viaRoute } from "../api/audit-state.ts";
+import { denyIfExpiring } from "../api/delegation.ts";
+import { commitFailed, failed, withCode } from "../api/failure.ts";
+import type { ApiReply, ApiRequest, Context } from "../api/route.ts";
+import { reply, route } from "../api/route.ts";
+import { actorOf } from "../auth/identity.ts";
+import { isAdmin } from "../auth/permissions/permissions.ts";
+import { userIdentity } from "../auth/verification/revalidation.ts";
 import { createOwnToken } from "../logins/access-tokens.api.ts";
 import { beginSession } from "../logins/browser-login.api.ts";
 import { type UserParams, userFor, userParams } from "../users/users.api.ts";

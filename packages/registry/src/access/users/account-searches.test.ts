@@ -1,8 +1,8 @@
 // Filters and sorts of users, robots and audit entries, with the fields that Harbor accepts.
 
 import { deepEqual, equal } from "node:assert/strict";
-import { type Api, check, type Given } from "../../management/testing/api-world.ts";
-import { auditEntries } from "../../management/testing/audit-entries.ts";
+import { type Api, check, type Given } from "../api/testing/api-world.ts";
+import { auditEntries } from "../api/testing/audit-entries.ts";
 
 /** Returns a function that lists the path with a query, and returns one field of each item. */
 function lister({ call }: Api, path: string, field: string) {

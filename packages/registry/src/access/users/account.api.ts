@@ -1,25 +1,25 @@
 // The routes under /api/v2.0/users for the caller's own account, and for passwords.
 
 import type { XStatic } from "typebox/schema";
-import { actorOf } from "../../auth/auth.ts";
-import { tooMany } from "../../auth/failure.ts";
-import { newPasswordWeakness } from "../../auth/passwords/passwords.ts";
-import { subjectIn } from "../../auth/permissions/permissions.ts";
-import { mayInSystem, permissionsOfRole, repositoriesFor } from "../../core/rbac.ts";
-import { systemCatalogue } from "../../core/robot-permissions.ts";
-import { viaRoute } from "../../management/audit-state.ts";
-import { findAsked } from "../../management/authorization.ts";
-import { denyIfExpiringToken, denyTakeover } from "../../management/delegation.ts";
-import { authFailed, commitFailed, failed, withCode } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context, ListReply } from "../../management/route.ts";
-import { read, reply, route } from "../../management/route.ts";
-import type { ApiPasswordRequest, ApiPermission, ApiUser } from "../../schema/index.ts";
+import { mayInSystem, permissionsOfRole, repositoriesFor } from "../../base/core/rbac.ts";
+import { systemCatalogue } from "../../base/core/robot-permissions.ts";
+import type { ApiPasswordRequest, ApiPermission, ApiUser } from "../../base/schema/index.ts";
 import {
   arrayOf,
   passwordRequestSchema,
   permissionSchema,
   userSchema,
-} from "../../schema/index.ts";
+} from "../../base/schema/index.ts";
+import { viaRoute } from "../api/audit-state.ts";
+import { findAsked } from "../api/authorization.ts";
+import { denyIfExpiringToken, denyTakeover } from "../api/delegation.ts";
+import { authFailed, commitFailed, failed, withCode } from "../api/failure.ts";
+import type { ApiReply, ApiRequest, Context, ListReply } from "../api/route.ts";
+import { read, reply, route } from "../api/route.ts";
+import { actorOf } from "../auth/auth.ts";
+import { tooMany } from "../auth/failure.ts";
+import { newPasswordWeakness } from "../auth/passwords/passwords.ts";
+import { subjectIn } from "../auth/permissions/permissions.ts";
 import { ownCliSecret } from "./cli-secret.api.ts";
 import { setPasswordHash } from "./password.store.ts";
 import { apiUser, type UserParams, userFor, userParams } from "./users.api.ts";

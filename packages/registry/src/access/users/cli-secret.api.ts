@@ -2,16 +2,16 @@
 // read it again, so it is stored encrypted as well as hashed.
 
 import type { Result } from "@sampan/env";
-import { actorOf, type Identity } from "../../auth/auth.ts";
-import { isAdmin } from "../../auth/permissions/permissions.ts";
-import { makeRobotSecret, robotSecretWeakness } from "../../auth/robots/robot-secrets.ts";
-import { viaRoute } from "../../management/audit-state.ts";
-import { denyIfExpiring } from "../../management/delegation.ts";
-import { authFailed, commitFailed, failed } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
-import { reply, route } from "../../management/route.ts";
-import type { CommitFailure } from "../../meta/outcome.ts";
-import { type ApiCliSecretRequest, cliSecretRequestSchema } from "../../schema/index.ts";
+import type { CommitFailure } from "../../base/meta/outcome.ts";
+import { type ApiCliSecretRequest, cliSecretRequestSchema } from "../../base/schema/index.ts";
+import { viaRoute } from "../api/audit-state.ts";
+import { denyIfExpiring } from "../api/delegation.ts";
+import { authFailed, commitFailed, failed } from "../api/failure.ts";
+import type { ApiReply, ApiRequest, Context } from "../api/route.ts";
+import { reply, route } from "../api/route.ts";
+import { actorOf, type Identity } from "../auth/auth.ts";
+import { isAdmin } from "../auth/permissions/permissions.ts";
+import { makeRobotSecret, robotSecretWeakness } from "../auth/robots/robot-secrets.ts";
 import { openSecret, sealSecret } from "../keys/sealed-secrets.ts";
 import { type CliSecretSetting, cliSecretAddress, saveCliSecret } from "./external-users.store.ts";
 import { type UserParams, userFor, userParams } from "./users.api.ts";

@@ -1,11 +1,11 @@
 // Disabling and enabling users over HTTP, and the guarantee that an enabled administrator remains.
 
 import { deepEqual, equal, match } from "node:assert/strict";
-import { createAuth } from "../../auth/auth.ts";
-import { basic } from "../../auth/testing/auth-world.ts";
-import { revalidateMs } from "../../auth/verification/credential-cache.ts";
-import { type Api, check, type Given } from "../../management/testing/api-world.ts";
-import { auditEntries } from "../../management/testing/audit-entries.ts";
+import { type Api, check, type Given } from "../api/testing/api-world.ts";
+import { auditEntries } from "../api/testing/audit-entries.ts";
+import { createAuth } from "../auth/auth.ts";
+import { basic } from "../auth/testing/auth-world.ts";
+import { revalidateMs } from "../auth/verification/credential-cache.ts";
 import { setPasswordHash } from "./password.store.ts";
 import { deleteUser } from "./user-removal.store.ts";
 import { changeUser } from "./users.store.ts";

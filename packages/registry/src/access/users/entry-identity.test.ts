@@ -2,8 +2,8 @@
 
 import { deepEqual, equal, notEqual, ok } from "node:assert/strict";
 import test from "node:test";
-import { useMemoryProvider } from "../../auth/testing/memory-provider.ts";
-import { type Api, check } from "../../management/testing/api-world.ts";
+import { type Api, check } from "../api/testing/api-world.ts";
+import { useMemoryProvider } from "../auth/testing/memory-provider.ts";
 import { type Account, type EntryIdentity, isEntryOf, subjectsOf } from "./entry-identity.core.ts";
 
 const dn = "uid=ann,dc=example";

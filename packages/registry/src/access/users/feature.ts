@@ -1,6 +1,6 @@
 // User accounts.
 
-import type { Feature } from "../../management/feature.ts";
+import type { Feature } from "../api/feature.ts";
 import { accountRoutes } from "./account.api.ts";
 import { cliSecretRoutes } from "./cli-secret.api.ts";
 import { userRoutes } from "./users.api.ts";

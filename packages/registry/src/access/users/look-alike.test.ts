@@ -2,11 +2,11 @@
 
 import assert from "node:assert/strict";
 import test from "node:test";
-import { check } from "../../management/testing/api-world.ts";
-import { formatRecord } from "../../meta/format.ts";
-import { failure, nowMs, overlapped, value, withMeta } from "../../meta/testing/meta-world.ts";
-import { upgrade } from "../../migrations/format/upgrade.store.ts";
-import { garbageCollection } from "../gc/collect.job.ts";
+import { formatRecord } from "../../base/meta/format.ts";
+import { failure, nowMs, overlapped, value, withMeta } from "../../base/meta/testing/meta-world.ts";
+import { garbageCollection } from "../../content/gc/collect.job.ts";
+import { upgrade } from "../../operation/migrations/format/upgrade.store.ts";
+import { check } from "../api/testing/api-world.ts";
 import { lookAlikeKeys } from "./tables.store.ts";
 import { deleteUser } from "./user-removal.store.ts";
 import { addUser, changeUser, createUser, findLogin } from "./users.store.ts";

@@ -4,8 +4,8 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
-import { createOutbox } from "../../events/outbox.ts";
-import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
+import { createOutbox } from "../../base/events/outbox.ts";
+import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
 import { accessTokenKeys } from "../logins/access-tokens.store.ts";
 import { listMemberships } from "../members/members.store.ts";
 import { membershipKeys } from "../members/tables.store.ts";

@@ -1,14 +1,8 @@
 // Users over HTTP: the permissions to create, update and delete them, and privilege escalation.
 
 import { deepEqual, equal, match, ok } from "node:assert/strict";
-import { basic } from "../../auth/testing/auth-world.ts";
-import {
-  type Answer,
-  type Api,
-  check,
-  codeOf,
-  type Given,
-} from "../../management/testing/api-world.ts";
+import { type Answer, type Api, check, codeOf, type Given } from "../api/testing/api-world.ts";
+import { basic } from "../auth/testing/auth-world.ts";
 
 const users = "/api/v2.0/users";
 const password = "Right-2-enter";

@@ -3,29 +3,17 @@
 import { err, ok, type Result } from "@sampan/env";
 import type { Snapshot } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
-import { actorOf, type Identity } from "../../auth/auth.ts";
-import { newPasswordWeakness } from "../../auth/passwords/passwords.ts";
-import { isAdmin, subjectIn } from "../../auth/permissions/permissions.ts";
-import type { SystemPermission } from "../../core/permission.ts";
-import { mayInSystem } from "../../core/rbac.ts";
-import { viaRoute } from "../../management/audit-state.ts";
-import { denyIfExpiring, denyIfExpiringToken } from "../../management/delegation.ts";
-import { authFailed, commitFailed, failed, unauthorized } from "../../management/failure.ts";
-import type { Condition, Filtered } from "../../management/filter.ts";
-import { type Listing, listed } from "../../management/listing.ts";
-import { pagedReply, pageQuery } from "../../management/paging.ts";
-import type { ApiReply, ApiRequest, Audit, Context } from "../../management/route.ts";
-import { read, reply, route } from "../../management/route.ts";
-import { isoTime } from "../../management/time.ts";
-import type { CommitFailure } from "../../meta/outcome.ts";
-import { pathParams } from "../../schema/api.ts";
+import type { SystemPermission } from "../../base/core/permission.ts";
+import { mayInSystem } from "../../base/core/rbac.ts";
+import type { CommitFailure } from "../../base/meta/outcome.ts";
+import { pathParams } from "../../base/schema/api.ts";
 import type {
   ApiFoundUser,
   ApiProfileRequest,
   ApiUser,
   ApiUserDisabledRequest,
   ApiUserRequest,
-} from "../../schema/index.ts";
+} from "../../base/schema/index.ts";
 import {
   adminRequestSchema,
   arrayOf,
@@ -34,7 +22,19 @@ import {
   userDisabledRequestSchema,
   userRequestSchema,
   userSchema,
-} from "../../schema/index.ts";
+} from "../../base/schema/index.ts";
+import { isoTime } from "../../base/schema/time.ts";
+import { viaRoute } from "../api/audit-state.ts";
+import { denyIfExpiring, denyIfExpiringToken } from "../api/delegation.ts";
+import { authFailed, commitFailed, failed, unauthorized } from "../api/failure.ts";
+import type { Condition, Filtered } from "../api/filter.ts";
+import { type Listing, listed } from "../api/listing.ts";
+import { pagedReply, pageQuery } from "../api/paging.ts";
+import type { ApiReply, ApiRequest, Audit, Context } from "../api/route.ts";
+import { read, reply, route } from "../api/route.ts";
+import { actorOf, type Identity } from "../auth/auth.ts";
+import { newPasswordWeakness } from "../auth/passwords/passwords.ts";
+import { isAdmin, subjectIn } from "../auth/permissions/permissions.ts";
 import { adminId } from "./tables.store.ts";
 import { externalProfileProblem, profileProblem, userNameProblem } from "./user-profile.core.ts";
 import { deleteUser } from "./user-removal.store.ts";

@@ -4,8 +4,8 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { strictStorm } from "@sampan/kv/txn/strict";
-import type { ProjectName } from "../../core/project-name.ts";
-import { under } from "../../meta/keys.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { under } from "../../base/meta/keys.ts";
 import {
   failure,
   type MetaWorld,
@@ -15,7 +15,8 @@ import {
   undeterminedOnce,
   value,
   withMeta,
-} from "../../meta/testing/meta-world.ts";
+} from "../../base/meta/testing/meta-world.ts";
+import { createProject } from "../../projects/lifecycle/project-creation.store.ts";
 import {
   accessTokens,
   createAccessToken,
@@ -24,7 +25,6 @@ import {
 } from "../logins/access-tokens.store.ts";
 import { addMember, listMemberships } from "../members/members.store.ts";
 import { memberProjects } from "../members/tables.store.ts";
-import { createProject } from "../projects/project-creation.store.ts";
 import { saveExternalUser } from "./external-users.store.ts";
 import { userEmails, userIds } from "./tables.store.ts";
 import { deleteUser } from "./user-removal.store.ts";

@@ -1,9 +1,9 @@
 // Workload identity: rules by which a CI job or a pod logs in as a robot with its own OIDC token.
-// The login itself is in auth/robots/workload-login.ts.
+// The login itself is in access/auth/robots/workload-login.ts.
 
 import type { Env } from "@sampan/env";
-import type { RuleMatcher } from "../../auth/robots/workload-login.ts";
-import type { Feature } from "../../management/feature.ts";
+import type { Feature } from "../api/feature.ts";
+import type { RuleMatcher } from "../auth/robots/workload-login.ts";
 import { workloadRuleRoutes } from "./rules.api.ts";
 
 /** Loads the verifier when the first token is presented. */

@@ -3,9 +3,9 @@
 
 import { type Env, err, ok, type Result } from "@sampan/env";
 import { decodeJwt } from "jose";
-import type { NoMatch, RuleMatcher } from "../../auth/robots/workload-login.ts";
+import { createAddressGuard } from "../../base/http/address-guard.ts";
+import type { NoMatch, RuleMatcher } from "../auth/robots/workload-login.ts";
 import { createIssuers, type IssuerFailure } from "../oidc/issuers.ts";
-import { createAddressGuard } from "../webhooks/address-guard.ts";
 import { type Claims, findMismatch } from "./rule.core.ts";
 
 export function createRuleMatcher(env: Env): RuleMatcher {

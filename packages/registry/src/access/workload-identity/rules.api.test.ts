@@ -1,9 +1,9 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
-import { basic } from "../../auth/testing/auth-world.ts";
-import { revalidateMs } from "../../auth/verification/credential-cache.ts";
-import { type Api, check, codeOf } from "../../management/testing/api-world.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { repository } from "../../meta/testing/meta-world.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { repository } from "../../base/meta/testing/meta-world.ts";
+import { type Api, check, codeOf } from "../api/testing/api-world.ts";
+import { basic } from "../auth/testing/auth-world.ts";
+import { revalidateMs } from "../auth/verification/credential-cache.ts";
 import { createRuleMatcher } from "./rule-matcher.ts";
 import { listRules, rulesPerRobotMax } from "./rules.store.ts";
 import { startIssuer, testAudience } from "./testing/issuer.ts";

@@ -1,16 +1,16 @@
 // The routes of /api/v2.0/robots/{robot}/workload-identities. A rule is a way to log in as the
 // robot, so saving one needs the same permission as refreshing the robot's secret.
 
-import { actorOf } from "../../auth/auth.ts";
-import { isAdmin } from "../../auth/permissions/permissions.ts";
-import { viaRoute } from "../../management/audit-state.ts";
-import { denyIfOutlived } from "../../management/delegation.ts";
-import { commitFailed, failed } from "../../management/failure.ts";
-import { type ApiReply, type Audit, read, reply, route } from "../../management/route.ts";
-import { isoTime } from "../../management/time.ts";
-import { pathParams } from "../../schema/api.ts";
-import type { ApiWorkloadRule } from "../../schema/index.ts";
-import { arrayOf, workloadRuleRequestSchema, workloadRuleSchema } from "../../schema/index.ts";
+import { pathParams } from "../../base/schema/api.ts";
+import type { ApiWorkloadRule } from "../../base/schema/index.ts";
+import { arrayOf, workloadRuleRequestSchema, workloadRuleSchema } from "../../base/schema/index.ts";
+import { isoTime } from "../../base/schema/time.ts";
+import { viaRoute } from "../api/audit-state.ts";
+import { denyIfOutlived } from "../api/delegation.ts";
+import { commitFailed, failed } from "../api/failure.ts";
+import { type ApiReply, type Audit, read, reply, route } from "../api/route.ts";
+import { actorOf } from "../auth/auth.ts";
+import { isAdmin } from "../auth/permissions/permissions.ts";
 import { findFor, robotParams } from "../robots/robots.api.ts";
 import type { WorkloadRule } from "./rule.core.ts";
 import {

@@ -1,4 +1,4 @@
-// The record of the store's epoch, which meta/epoch.ts reads and writes.
+// The record of the store's epoch, which base/meta/epoch.ts reads and writes.
 
 export interface Epoch {
   /** Random, except in `firstEpoch`. */

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import type { RepositoryName, Tag } from "@sampan/oci/model";
-import { rulesFor } from "../features/immutability/immutability.core.ts";
+import { rulesFor } from "../../content/immutability/immutability.core.ts";
 import { doublestarProblem, patternProblem } from "./pattern-check.ts";
 import { literalStart, selects } from "./selector.ts";
 

@@ -1,7 +1,7 @@
 import { equal } from "node:assert/strict";
 import { test } from "node:test";
 import { trustedTime } from "@sampan/env";
-import { drainOutbox } from "../management/testing/audit-entries.ts";
+import { drainOutbox } from "../../access/api/testing/audit-entries.ts";
 import { type MetaWorld, withMeta } from "../meta/testing/meta-world.ts";
 import { oldSpans } from "./ages.ts";
 import { createOutbox } from "./outbox.ts";

@@ -3,10 +3,9 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import type { Snapshot } from "@sampan/kv/txn";
+import { createProject } from "../../projects/lifecycle/project-creation.store.ts";
+import { deleteProject } from "../../projects/lifecycle/project-removal.store.ts";
 import type { ProjectName } from "../core/project-name.ts";
-import { createProject } from "../features/projects/project-creation.store.ts";
-import { deleteProject } from "../features/projects/project-removal.store.ts";
-import { changeProject } from "../features/projects/projects.store.ts";
 import { runLoops } from "../meta/loop-runner.ts";
 import { entriesOf } from "../meta/testing/invariants.ts";
 import type { MetaWorld } from "../meta/testing/meta-world.ts";
@@ -18,6 +17,7 @@ import {
   value,
   withMeta,
 } from "../meta/testing/meta-world.ts";
+import { changeProject } from "../settings/projects/projects.store.ts";
 import { searchEvents } from "./search.ts";
 import { createSequencer } from "./sequencer.ts";
 import { outboxRows } from "./tables.ts";

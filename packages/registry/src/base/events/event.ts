@@ -30,7 +30,7 @@ export type EventBody =
     }
   /**
    * A pull by a user or robot. Not every pull is logged, and the event follows some seconds later
-   * (features/pulls/pull-log.ts).
+   * (content/pulls/pull-log.ts).
    */
   | {
       readonly type: "artifact.pulled";
@@ -92,14 +92,14 @@ export type EventBody =
   | { readonly type: "project.created"; readonly project: ProjectName; readonly public: boolean }
   | { readonly type: "project.updated"; readonly project: ProjectName; readonly public: boolean }
   | { readonly type: "project.deleted"; readonly project: ProjectName }
-  /** Emitted once when usage crosses the warning threshold (features/quotas/quota.core.ts). */
+  /** Emitted once when usage crosses the warning threshold (content/quotas/quota.core.ts). */
   | ({ readonly type: "quota.nearly-full" } & QuotaState)
   /** A write exceeded the quota. Emitted once, until storage is freed. */
   | ({ readonly type: "quota.exceeded" } & QuotaState)
   | { readonly type: "user.password-changed"; readonly user: string }
   /** Browser sessions only; other clients authenticate with every request. */
   | { readonly type: "user.logged-in" | "user.logged-out"; readonly user: string }
-  /** One or more failed logins under the actor's name (auth/verification/failed-logins.ts). */
+  /** One or more failed logins under the actor's name (access/auth/verification/failed-logins.ts). */
   | {
       readonly type: "user.login-failed";
       /** An IPv4 address or an IPv6 network; empty if it is unknown. */

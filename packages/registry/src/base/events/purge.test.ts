@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { strictStorm } from "@sampan/kv/txn/strict";
+import { createProject } from "../../projects/lifecycle/project-creation.store.ts";
+import { deleteProject } from "../../projects/lifecycle/project-removal.store.ts";
 import type { ProjectName } from "../core/project-name.ts";
-import { createProject } from "../features/projects/project-creation.store.ts";
-import { deleteProject } from "../features/projects/project-removal.store.ts";
 import { runLoops } from "../meta/loop-runner.ts";
 import { entriesOf } from "../meta/testing/invariants.ts";
 import { type MetaWorld, persist, value, withMeta } from "../meta/testing/meta-world.ts";

@@ -2,7 +2,7 @@
 // The ranges follow IANA's registries of special-purpose addresses.
 
 import { isIP } from "node:net";
-import { createIsWithin, type IsWithin, type Network } from "../../http/networks.ts";
+import { createIsWithin, type IsWithin, type Network } from "./networks.ts";
 
 const reservedIpv4 = [
   "0.0.0.0/8",

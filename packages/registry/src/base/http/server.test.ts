@@ -7,8 +7,8 @@ import { type AddressInfo, connect, type Socket } from "node:net";
 import { type TestContext, test } from "node:test";
 import { createNodeEnv } from "@sampan/env/node";
 import { computeDigest } from "@sampan/oci/model";
-import { uploadBodiesPerUserMax } from "../distribution/create.ts";
-import { worldTest } from "../distribution/testing/registry-world.ts";
+import { uploadBodiesPerUserMax } from "../../content/distribution/create.ts";
+import { worldTest } from "../../content/distribution/testing/registry-world.ts";
 import { clientAddressOf } from "./forwarding.ts";
 import { createHttpServer } from "./server.ts";
 

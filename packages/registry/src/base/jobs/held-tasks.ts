@@ -1,4 +1,4 @@
-// Applies the hold (meta/hold.ts) to the queue. A held task stays pending, but is put off, so that it
+// Applies the hold (base/meta/hold.ts) to the queue. A held task stays pending, but is put off, so that it
 // blocks no other task of its kind, such as a dry run. It is made due again when the hold ends.
 
 import { type Clock, ok } from "@sampan/env";

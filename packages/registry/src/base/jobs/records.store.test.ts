@@ -2,10 +2,10 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { purgeAuditLog } from "../features/audit/pull-retention.core.ts";
-import { readPullRetention } from "../features/audit/pull-retention.ts";
+import { readPullRetention } from "../../operation/audit/pull-retention.ts";
 import { listIds } from "../meta/table-scans.ts";
 import { damageAndRepair } from "../meta/testing/repair.ts";
+import { purgeAuditLog } from "../settings/values/pull-retention.core.ts";
 import {
   jobExecutions,
   jobLeases,

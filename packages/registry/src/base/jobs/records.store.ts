@@ -4,13 +4,13 @@
 
 import { IoError } from "@sampan/env";
 import type { Range, Transaction } from "@sampan/kv/txn";
-import { purgeAuditLog } from "../features/audit/pull-retention.core.ts";
 import { defaultStarts } from "../meta/default-starts.ts";
 import { fields, rising, text, u32 } from "../meta/key-formats.ts";
 import { under } from "../meta/keys.ts";
 import { empty, json, type Repair, setting, table } from "../meta/table.ts";
 import { deletePage, findRow, listIds, listValues, scanValues } from "../meta/table-scans.ts";
 import { plainText } from "../meta/value-formats.ts";
+import { purgeAuditLog } from "../settings/values/pull-retention.core.ts";
 import {
   executionStatus,
   isFinal,

@@ -1,5 +1,5 @@
 // The verdict on copies: the one record which says that a store is, or may be, a copy of another
-// installation. It is a reason for the hold until `sampan store connect`. features/copies writes it.
+// installation. It is a reason for the hold until `sampan store connect`. recovery/copies writes it.
 
 import type { Reader } from "@sampan/kv/txn";
 import { single } from "./key-formats.ts";

@@ -1,5 +1,5 @@
 // The store's epoch, which changes whenever the store has lost commits or may have lost some.
-// features/lost-commits notices that, and features/recovery then replaces the registry's instance.
+// recovery/lost-commits notices that, and recovery then replaces the registry's instance.
 
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Epoch } from "../core/epoch.ts";

@@ -43,7 +43,7 @@ export async function raiseFormat(transaction: Transaction, format: number): Pro
 }
 
 /**
- * The first byte of the format record during a restore (features/backup/restore.store.ts). Every
+ * The first byte of the format record during a restore (recovery/backup/restore.store.ts). Every
  * release refuses it as a newer format.
  */
 export const restoringFormat = 255;

@@ -4,53 +4,55 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import type { Digest } from "@sampan/oci/model";
-import { blobRecords } from "../content/blobs/blob-records.ts";
-import { locationOwners } from "../content/blobs/locations.ts";
+import { originalTokenKey } from "../../access/keys/rings.store.ts";
+import { robotNames, robotRecords } from "../../access/robots/tables.store.ts";
+import { userRecords } from "../../access/users/tables.store.ts";
+import { blobRecords } from "../../content/blobs/blob-records.ts";
+import { locationOwners } from "../../content/blobs/locations.ts";
 import {
   awaitedBlobs,
   formerAccessories,
   formerSubjects,
   pendingDeletions,
   repushes,
-} from "../content/gc/tables.ts";
-import { workQueue } from "../content/gc/work-queue.ts";
-import { manifestContents, manifestOutlines } from "../content/manifests/content-records.ts";
-import { projectPushTimeRows, pushTimeRows } from "../content/manifests/list-rows.ts";
-import {
-  manifestLinks,
-  referrerRecords,
-  tagRecords,
-} from "../content/manifests/manifest-records.ts";
-import { blobLinks, referenceRows } from "../content/references.ts";
-import { repositoryDescriptions, repositoryRecords } from "../content/repositories/repositories.ts";
-import { manifestTags } from "../content/tags/tag-times.ts";
-import { uploadRecords } from "../content/uploads/uploads.ts";
-import type { ProjectName } from "../core/project-name.ts";
-import { projectStarts } from "../events/event-index.ts";
-import { sequencerLease } from "../events/sequencer-lease.ts";
-import { eventTermRows, loggedEvents, logHead, outboxRows } from "../events/tables.ts";
-import { immutableRules } from "../features/immutability/immutable-tags.store.ts";
-import { originalTokenKey } from "../features/keys/rings.store.ts";
+} from "../../content/gc/tables.ts";
+import { workQueue } from "../../content/gc/work-queue.ts";
+import { immutableRules } from "../../content/immutability/immutable-tags.store.ts";
 import {
   labelManifests,
   labelNames,
   labelRecords,
   manifestLabels,
-} from "../features/labels/tables.store.ts";
-import { projectIds, projectRecords, publicProjects } from "../features/projects/tables.store.ts";
-import { pullCounts, pullTimes } from "../features/pulls/tables.store.ts";
+} from "../../content/labels/tables.store.ts";
+import { manifestContents, manifestOutlines } from "../../content/manifests/content-records.ts";
+import { projectPushTimeRows, pushTimeRows } from "../../content/manifests/list-rows.ts";
+import {
+  manifestLinks,
+  referrerRecords,
+  tagRecords,
+} from "../../content/manifests/manifest-records.ts";
+import { pullCounts, pullTimes } from "../../content/pulls/tables.store.ts";
 import {
   newQuota,
   quotaRecords,
   usageCounts,
   usageRecords,
-} from "../features/quotas/tables.store.ts";
+} from "../../content/quotas/tables.store.ts";
+import { blobLinks, referenceRows } from "../../content/references.ts";
+import {
+  repositoryDescriptions,
+  repositoryRecords,
+} from "../../content/repositories/repositories.ts";
+import { manifestTags } from "../../content/tags/tag-times.ts";
+import { uploadRecords } from "../../content/uploads/uploads.ts";
 import {
   remoteRegistries,
   remoteRegistryNames,
-} from "../features/registries/remote-registries.store.ts";
-import { robotNames, robotRecords } from "../features/robots/tables.store.ts";
-import { userRecords } from "../features/users/tables.store.ts";
+} from "../../remote/registries/remote-registries.store.ts";
+import type { ProjectName } from "../core/project-name.ts";
+import { projectStarts } from "../events/event-index.ts";
+import { sequencerLease } from "../events/sequencer-lease.ts";
+import { eventTermRows, loggedEvents, logHead, outboxRows } from "../events/tables.ts";
 import {
   jobExecutions,
   jobLeases,
@@ -62,6 +64,7 @@ import {
   vendorExecutions,
   waitingTasks,
 } from "../jobs/records.store.ts";
+import { projectIds, projectRecords, publicProjects } from "../settings/projects/tables.store.ts";
 import { formatRecord } from "./format.ts";
 import { location, repository, tag } from "./testing/meta-world.ts";
 

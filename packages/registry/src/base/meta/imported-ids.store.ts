@@ -5,16 +5,16 @@
 import { createHash } from "node:crypto";
 import { ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
-import { fields, text } from "../../meta/key-formats.ts";
-import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { lastNumber, lineUpForNumber, nextNumber, reserveNumber } from "../../meta/settings.ts";
-import { empty, json, table } from "../../meta/table.ts";
 import type {
   ApiImportedIdState,
   ApiImportedIdStates,
   ApiImportedIds,
   ImportedIdKind,
-} from "../../schema/index.ts";
+} from "../schema/index.ts";
+import { fields, text } from "./key-formats.ts";
+import { type CommitFailure, runTransaction } from "./outcome.ts";
+import { lastNumber, lineUpForNumber, nextNumber, reserveNumber } from "./settings.ts";
+import { empty, json, table } from "./table.ts";
 
 /** These names are stored. Members and scanners take no numbers from their sequences. */
 export const idSequences = {
@@ -40,7 +40,7 @@ const headroom = 1_000_000;
 export const reservedIdMax = 400_000_000;
 const uuidPattern = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 
-/** An object that is being created. schema/import-ids.ts describes the names. */
+/** An object that is being created. base/schema/import-ids.ts describes the names. */
 export interface NewObject {
   readonly project?: string | null | undefined;
   readonly name: string;

@@ -4,21 +4,21 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import { seededRandom } from "@sampan/oci/testing";
-import type { BlobLocation } from "../blobs/blobs.ts";
-import { locationOwners } from "../content/blobs/locations.ts";
-import { pushTimeRows } from "../content/manifests/list-rows.ts";
+import { userRecords } from "../../access/users/tables.store.ts";
+import { locationOwners } from "../../content/blobs/locations.ts";
+import { pushTimeRows } from "../../content/manifests/list-rows.ts";
 import {
   manifestLinks,
   referrerRecords,
   tagRecords,
   tagsRange,
-} from "../content/manifests/manifest-records.ts";
-import { referenceRows } from "../content/references.ts";
-import { repositoriesRange, repositoryRecords } from "../content/repositories/repositories.ts";
-import { manifestTags } from "../content/tags/tag-times.ts";
+} from "../../content/manifests/manifest-records.ts";
+import { referenceRows } from "../../content/references.ts";
+import { repositoriesRange, repositoryRecords } from "../../content/repositories/repositories.ts";
+import { manifestTags } from "../../content/tags/tag-times.ts";
+import type { BlobLocation } from "../blobs/blobs.ts";
 import type { ProjectName } from "../core/project-name.ts";
 import { loggedEvents, outboxRows } from "../events/tables.ts";
-import { userRecords } from "../features/users/tables.store.ts";
 import { textSegment } from "./key-segments.ts";
 import { bytes, featureBytes, featurePrefix } from "./keys.ts";
 

@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import test from "node:test";
+import { forwardingLease, forwardingLeases } from "../../operation/audit/forwarding.store.ts";
+import { recomputeLease, recomputeLeases } from "../../security/scanning/upgrade/lease.store.ts";
 import { sequencerLease } from "../events/sequencer-lease.ts";
-import { forwardingLease, forwardingLeases } from "../features/audit/forwarding.store.ts";
-import { recomputeLease, recomputeLeases } from "../features/scanning/upgrade/lease.store.ts";
 import { LeaseWatch, whileHolding, whileRenewing } from "./leases.ts";
 import { withMeta } from "./testing/meta-world.ts";
 

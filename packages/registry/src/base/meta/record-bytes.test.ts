@@ -4,12 +4,12 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import type { Digest } from "@sampan/oci/model";
 import { seededRandom } from "@sampan/oci/testing";
-import { blobRecords } from "../content/blobs/blob-records.ts";
-import { locationOwners } from "../content/blobs/locations.ts";
-import { manifestContents, manifestOutlines } from "../content/manifests/content-records.ts";
-import { manifestLinks, tagRecords } from "../content/manifests/manifest-records.ts";
-import { blobLinks } from "../content/references.ts";
-import { repositoryRecords } from "../content/repositories/repositories.ts";
+import { blobRecords } from "../../content/blobs/blob-records.ts";
+import { locationOwners } from "../../content/blobs/locations.ts";
+import { manifestContents, manifestOutlines } from "../../content/manifests/content-records.ts";
+import { manifestLinks, tagRecords } from "../../content/manifests/manifest-records.ts";
+import { blobLinks } from "../../content/references.ts";
+import { repositoryRecords } from "../../content/repositories/repositories.ts";
 import {
   decodeJson,
   decodeVersionedJson,

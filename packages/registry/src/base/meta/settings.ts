@@ -5,7 +5,7 @@ import { text } from "./key-formats.ts";
 import type { Attempt } from "./outcome.ts";
 import { json, table } from "./table.ts";
 
-/** These names are stored. features/numbers moves the sequences past the numbers of lost commits. */
+/** These names are stored. recovery/numbers moves the sequences past the numbers of lost commits. */
 export const sequences = [
   "access-token-id",
   "group-id",

@@ -69,7 +69,7 @@ export interface TableSpec<Id, Value> {
    * - A function returns the record that replaces it, or null to delete it. It may write others too.
    * - `advice` tells the operator which ordinary command rewrites the record.
    * - `"custom"` is for a function that reads tables which import this one. It is in
-   *   features/damaged-records/custom-repairs.store.ts.
+   *   operation/damaged-records/custom-repairs.store.ts.
    */
   readonly repair:
     | "delete"

@@ -54,7 +54,7 @@ export type ApiFoundUser = XStatic<typeof foundUserSchema>;
 
 const text = { type: ["string", "null"], maxLength: 1024 } as const;
 
-/** The fields are validated in features/users/user-profile.core.ts. */
+/** The fields are validated in access/users/user-profile.core.ts. */
 export const userRequestSchema = {
   type: "object",
   properties: { username: text, email: text, realname: text, comment: text, password: text },

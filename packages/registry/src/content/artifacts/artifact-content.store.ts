@@ -3,7 +3,7 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Descriptor, Digest, ImageManifest, Manifest } from "@sampan/oci/model";
-import type { ListedManifest } from "../../content/manifests/manifests.ts";
+import type { ListedManifest } from "../manifests/manifests.ts";
 
 export interface ArtifactContent {
   /** Passes the manifest to `pick` and returns the result. The parsed manifest is not retained. */

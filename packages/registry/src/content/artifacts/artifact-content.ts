@@ -4,11 +4,11 @@ import { type Env, errorCode, errorMessage } from "@sampan/env";
 import { StoreError } from "@sampan/kv/txn";
 import type { Descriptor, Digest } from "@sampan/oci/model";
 import { computeDigest, parseManifest } from "@sampan/oci/model";
-import { readBlobBody } from "../../blobs/whole-body.ts";
-import type { FoundBlob } from "../../content/blobs/blob-links.ts";
-import { locateBlobs, readContents } from "../../content/manifests/batch-lookups.ts";
-import { runnableLayersOf } from "../../content/manifests/manifest-kinds.ts";
-import { reportSuspect, type VerificationDeps } from "../storage/verification.ts";
+import { readBlobBody } from "../../base/blobs/whole-body.ts";
+import type { FoundBlob } from "../blobs/blob-links.ts";
+import { reportSuspect, type VerificationDeps } from "../damage/verification.ts";
+import { locateBlobs, readContents } from "../manifests/batch-lookups.ts";
+import { runnableLayersOf } from "../manifests/manifest-kinds.ts";
 import type { ArtifactContent } from "./artifact-content.store.ts";
 
 const statsTogetherMax = 16;

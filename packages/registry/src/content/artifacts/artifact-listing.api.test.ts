@@ -2,10 +2,16 @@
 
 import assert from "node:assert/strict";
 import { mediaTypes } from "@sampan/oci/model";
-import { scanBatch } from "../../management/listing.ts";
-import { type Api, check } from "../../management/testing/api-world.ts";
-import { app, pushContent, pushJson } from "../../management/testing/content.ts";
-import { pushImage, repository, tag, testImage, value } from "../../meta/testing/meta-world.ts";
+import { scanBatch } from "../../access/api/listing.ts";
+import { type Api, check } from "../../access/api/testing/api-world.ts";
+import { app, pushContent, pushJson } from "../../access/api/testing/content.ts";
+import {
+  pushImage,
+  repository,
+  tag,
+  testImage,
+  value,
+} from "../../base/meta/testing/meta-world.ts";
 import { addPulls } from "../pulls/pulls.store.ts";
 
 const project = "/api/v2.0/projects/library";

@@ -2,28 +2,24 @@
 
 import type { Snapshot } from "@sampan/kv/txn";
 import { parseDigest, type RepositoryName } from "@sampan/oci/model";
-import { withoutGenerated } from "../../content/manifests/lazy-copies.ts";
-import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
-import { readModelFormats } from "../../content/manifests/model-formats.ts";
-import {
-  type Artifact,
-  listByPushTime,
-  readArtifacts,
-} from "../../content/manifests/push-times.ts";
-import { isBeingDeleted } from "../../content/repositories/repository-removal.ts";
-import { findTagged } from "../../content/tags/tags.ts";
-import type { ModelFormat } from "../../core/model-format.ts";
-import type { RepositoryFilter } from "../../core/repository-limit.ts";
-import { type Condition, comparatorOf, type Filtered, matcherOf } from "../../management/filter.ts";
+import { type Condition, comparatorOf, type Filtered, matcherOf } from "../../access/api/filter.ts";
 import {
   type Listing,
   type ScanRequest,
   scanBatch,
   scanMatching,
-} from "../../management/listing.ts";
-import { numberOf } from "../../management/number.ts";
-import { sortedPage } from "../../management/sorted-page.ts";
+} from "../../access/api/listing.ts";
+import { numberOf } from "../../access/api/number.ts";
+import { sortedPage } from "../../access/api/sorted-page.ts";
+import type { ModelFormat } from "../../base/core/model-format.ts";
+import type { RepositoryFilter } from "../../base/core/repository-limit.ts";
+import { withoutGenerated } from "../manifests/lazy-copies.ts";
+import type { ManifestOf } from "../manifests/manifest-records.ts";
+import { readModelFormats } from "../manifests/model-formats.ts";
+import { type Artifact, listByPushTime, readArtifacts } from "../manifests/push-times.ts";
 import { pullTimes } from "../pulls/tables.store.ts";
+import { isBeingDeleted } from "../repositories/repository-removal.ts";
+import { findTagged } from "../tags/tags.ts";
 import { withoutAccessories } from "./accessories/accessories.store.ts";
 import { typeOf } from "./artifact.api.ts";
 import type { Visitor } from "./artifact-scan.store.ts";

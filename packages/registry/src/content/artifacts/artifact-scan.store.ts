@@ -3,19 +3,19 @@
 
 import type { Range, Reader } from "@sampan/kv/txn";
 import type { RepositoryName, Tag } from "@sampan/oci/model";
-import { pushTimeRows } from "../../content/manifests/list-rows.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { inProject } from "../../base/meta/keys.ts";
+import { oneSnapshot } from "../../base/meta/snapshot.ts";
+import type { Table } from "../../base/meta/table.ts";
+import { labelManifests, manifestLabels } from "../labels/tables.store.ts";
+import { pushTimeRows } from "../manifests/list-rows.ts";
 import {
   describedManifests,
   type ManifestOf,
   manifestLinks,
-} from "../../content/manifests/manifest-records.ts";
-import type { Artifact } from "../../content/manifests/push-times.ts";
-import { manifestTags } from "../../content/tags/tag-times.ts";
-import type { ProjectName } from "../../core/project-name.ts";
-import { inProject } from "../../meta/keys.ts";
-import { oneSnapshot } from "../../meta/snapshot.ts";
-import type { Table } from "../../meta/table.ts";
-import { labelManifests, manifestLabels } from "../labels/tables.store.ts";
+} from "../manifests/manifest-records.ts";
+import type { Artifact } from "../manifests/push-times.ts";
+import { manifestTags } from "../tags/tag-times.ts";
 
 export type ArtifactScope =
   { readonly repository: RepositoryName } | { readonly project: ProjectName };

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { mediaTypes } from "@sampan/oci/model";
-import { check } from "../../management/testing/api-world.ts";
-import { type Content, pushContent, pushJson } from "../../management/testing/content.ts";
+import { check } from "../../access/api/testing/api-world.ts";
+import { type Content, pushContent, pushJson } from "../../access/api/testing/content.ts";
 
 const artifacts = "/api/v2.0/projects/library/repositories/app/artifacts";
 

@@ -4,26 +4,26 @@ import type { IncomingHttpHeaders } from "node:http";
 import type { Snapshot } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import { mediaTypes } from "@sampan/oci/model";
-import { sbomTypes } from "../../content/assessments/sbom-types.core.ts";
-import type { ListedManifest } from "../../content/manifests/manifests.ts";
-import { readModelFormats } from "../../content/manifests/model-formats.ts";
-import { listTimedTags, type TimedTag } from "../../content/tags/tags.ts";
-import type { ModelFormat } from "../../core/model-format.ts";
-import { numberOf } from "../../management/number.ts";
-import type { Encoded } from "../../management/route.ts";
-import { isoTime, timeOrZero } from "../../management/time.ts";
+import { numberOf } from "../../access/api/number.ts";
+import type { Encoded } from "../../access/api/route.ts";
+import type { ModelFormat } from "../../base/core/model-format.ts";
 import {
   type ApiArtifact,
   type ApiTag,
   apiBase,
   modelType,
   reportMediaTypes,
-} from "../../schema/index.ts";
+} from "../../base/schema/index.ts";
+import { isoTime, timeOrZero } from "../../base/schema/time.ts";
+import { sbomTypes } from "../assessments/sbom-types.core.ts";
 import { readImmutableTags } from "../immutability/immutable-tags.store.ts";
 import { labelsOfArtifacts } from "../labels/artifact-labels.store.ts";
 import { apiLabel } from "../labels/labels.api.ts";
 import { lazyPullStates } from "../lazy-pull/status.ts";
+import type { ListedManifest } from "../manifests/manifests.ts";
+import { readModelFormats } from "../manifests/model-formats.ts";
 import { readPullTimes } from "../pulls/pulls.store.ts";
+import { listTimedTags, type TimedTag } from "../tags/tags.ts";
 import { accessoriesOf } from "./accessories/accessories.store.ts";
 import { apiAccessory } from "./accessories/accessory.api.ts";
 import { inheritedAccessories } from "./accessories/inherited.api.ts";

@@ -4,25 +4,27 @@ import { err, ok, type Result } from "@sampan/env";
 import type { Snapshot } from "@sampan/kv/txn";
 import { type Digest, parseDigest } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
-import { actorOf } from "../../auth/auth.ts";
-import type { FormatCache } from "../../content/manifests/model-formats.ts";
-import type { Artifact } from "../../content/manifests/push-times.ts";
+import { commitFailed, failed, tagImmutable, unauthorized } from "../../access/api/failure.ts";
+import { parseFilter } from "../../access/api/filter.ts";
+import { jsonList } from "../../access/api/json-list.ts";
+import { type Listing, listed, scanMatching } from "../../access/api/listing.ts";
+import { type PageQuery, pagedReply, pageQuery } from "../../access/api/paging.ts";
+import type { ApiReply, ApiRequest, Context, Encoded, ListReply } from "../../access/api/route.ts";
+import { projectIn, projectParams, read, reply, route } from "../../access/api/route.ts";
+import { type Page, sortedPage } from "../../access/api/sorted-page.ts";
+import { actorOf } from "../../access/auth/auth.ts";
 import {
-  finishProjectDeletions,
-  listDeletions,
-} from "../../content/repositories/repository-removal.ts";
-import { commitFailed, failed, tagImmutable, unauthorized } from "../../management/failure.ts";
-import { parseFilter } from "../../management/filter.ts";
-import { jsonList } from "../../management/json-list.ts";
-import { type Listing, listed, scanMatching } from "../../management/listing.ts";
-import { type PageQuery, pagedReply, pageQuery } from "../../management/paging.ts";
-import type { ApiReply, ApiRequest, Context, Encoded, ListReply } from "../../management/route.ts";
-import { projectIn, projectParams, read, reply, route } from "../../management/route.ts";
-import { type Page, sortedPage } from "../../management/sorted-page.ts";
-import { type ApiArtifact, type ApiPurged, arrayOf, artifactSchema } from "../../schema/index.ts";
-import { purgedSchema } from "../../schema/trash.ts";
-import { isReadOnly } from "../configuration/configuration.store.ts";
-import { storesNothing } from "../routing/virtual.core.ts";
+  type ApiArtifact,
+  type ApiPurged,
+  arrayOf,
+  artifactSchema,
+} from "../../base/schema/index.ts";
+import { purgedSchema } from "../../base/schema/trash.ts";
+import { storesNothing } from "../../base/settings/projects/virtual.core.ts";
+import { isReadOnly } from "../../base/settings/system/configuration.store.ts";
+import type { FormatCache } from "../manifests/model-formats.ts";
+import type { Artifact } from "../manifests/push-times.ts";
+import { finishProjectDeletions, listDeletions } from "../repositories/repository-removal.ts";
 import { pathOf } from "../trash/entries/keys.store.ts";
 import {
   denyPermanent,

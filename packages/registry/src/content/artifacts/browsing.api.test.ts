@@ -1,11 +1,10 @@
 // Repository sizes, the search for artifacts, and the deletion of a project with its contents.
 
 import { deepEqual, equal, match, ok } from "node:assert/strict";
-import { basic } from "../../auth/testing/auth-world.ts";
-import { finishDeletion } from "../../content/repositories/repository-removal.ts";
-import { allRepositories } from "../../core/repository-limit.ts";
-import type { Api } from "../../management/testing/api-world.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import type { Api } from "../../access/api/testing/api-world.ts";
+import { basic } from "../../access/auth/testing/auth-world.ts";
+import { allRepositories } from "../../base/core/repository-limit.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
 import {
   digestOf,
   nowMs,
@@ -14,11 +13,21 @@ import {
   testImage,
   uploadBlobs,
   value,
-} from "../../meta/testing/meta-world.ts";
-import { type ApiArtifactSearch, type ApiPurged, sumRepositorySize } from "../../schema/index.ts";
-import { condemnRepository } from "../projects/repository-deletion.store.ts";
-import { library } from "../retention/testing/retention-world.ts";
-import { checkApi, digestAt, presence, pushSigned } from "../trash/testing/restore-world.ts";
+} from "../../base/meta/testing/meta-world.ts";
+import {
+  type ApiArtifactSearch,
+  type ApiPurged,
+  sumRepositorySize,
+} from "../../base/schema/index.ts";
+import { library } from "../../delivery/retention/testing/retention-world.ts";
+import {
+  checkApi,
+  digestAt,
+  presence,
+  pushSigned,
+} from "../../projects/undo/testing/restore-world.ts";
+import { condemnRepository } from "../repositories/repository-deletion.store.ts";
+import { finishDeletion } from "../repositories/repository-removal.ts";
 import { findArtifacts } from "./search/search.store.ts";
 
 const [app, web, open] = [

@@ -1,13 +1,13 @@
 // Repositories, artifacts, tags and accessories in the management API.
 
 import type { Env } from "@sampan/env";
-import type { PullCheck } from "../../auth/permissions/pull-check.ts";
-import type { BlobStore } from "../../blobs/blobs.ts";
-import { createManifestKinds } from "../../content/manifests/manifest-kinds.ts";
-import { createFormatCache } from "../../content/manifests/model-formats.ts";
-import type { Feature } from "../../management/feature.ts";
-import { withDeps } from "../../management/route.ts";
-import { createDeletionLoop } from "../projects/repository-deletions.job.ts";
+import type { Feature } from "../../access/api/feature.ts";
+import { withDeps } from "../../access/api/route.ts";
+import type { BlobStore } from "../../base/blobs/blobs.ts";
+import type { PullCheck } from "../distribution/pull-check.ts";
+import { createManifestKinds } from "../manifests/manifest-kinds.ts";
+import { createFormatCache } from "../manifests/model-formats.ts";
+import { createDeletionLoop } from "../repositories/repository-deletions.job.ts";
 import { additionRoutes } from "./additions/additions.api.ts";
 import { createChartReader } from "./additions/chart.api.ts";
 import type { ReadAssessments } from "./artifact.api.ts";

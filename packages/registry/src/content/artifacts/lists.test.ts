@@ -1,9 +1,9 @@
 // Lists across projects and repositories: what each caller sees, in Harbor's format.
 
 import assert from "node:assert/strict";
-import type { Api } from "../../management/testing/api-world.ts";
-import { check, codeOf } from "../../management/testing/api-world.ts";
-import { digestOf, pushImage, repository, testImage } from "../../meta/testing/meta-world.ts";
+import type { Api } from "../../access/api/testing/api-world.ts";
+import { check, codeOf } from "../../access/api/testing/api-world.ts";
+import { digestOf, pushImage, repository, testImage } from "../../base/meta/testing/meta-world.ts";
 
 const api = "/api/v2.0";
 const anonymous = { authorization: null };

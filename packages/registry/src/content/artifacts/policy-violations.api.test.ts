@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { buildImage } from "@sampan/oci/testing";
 import { npmLayer } from "@sampan/scanner/testing";
-import type { ApiPolicyViolation } from "../../schema/index.ts";
-import { gateTest } from "../vulnerability-policy/testing/gate-world.ts";
+import type { ApiPolicyViolation } from "../../base/schema/index.ts";
+import { gateTest } from "../../security/vulnerability-policy/testing/gate-world.ts";
 
 gateTest("an artifact's policy violations are those that deny its pull", async (world) => {
   const violations = async (): Promise<ApiPolicyViolation[]> =>

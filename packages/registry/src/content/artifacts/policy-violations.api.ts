@@ -1,14 +1,18 @@
 // Tells which pull policies an artifact violates. It runs the checks of a real pull, but counts no
 // pull and logs no violation.
 
-import type { PullCheck } from "../../auth/permissions/pull-check.ts";
-import type { ManifestKinds } from "../../content/manifests/manifest-kinds.ts";
-import { statManifest } from "../../content/manifests/manifests.ts";
-import { type Violation, violationsOf } from "../../distribution/pull-policy.ts";
-import type { ApiRequest, Context, ListReply } from "../../management/route.ts";
-import { projectIn, read, reply, route } from "../../management/route.ts";
-import { type ApiPolicyViolation, arrayOf, policyViolationSchema } from "../../schema/index.ts";
-import { effectiveProject } from "../system-policy/policy.store.ts";
+import type { ApiRequest, Context, ListReply } from "../../access/api/route.ts";
+import { projectIn, read, reply, route } from "../../access/api/route.ts";
+import {
+  type ApiPolicyViolation,
+  arrayOf,
+  policyViolationSchema,
+} from "../../base/schema/index.ts";
+import { effectiveProject } from "../../base/settings/policies/policy.store.ts";
+import type { PullCheck } from "../distribution/pull-check.ts";
+import { type Violation, violationsOf } from "../distribution/pull-policy.ts";
+import type { ManifestKinds } from "../manifests/manifest-kinds.ts";
+import { statManifest } from "../manifests/manifests.ts";
 import type { ArtifactParams } from "./path-params.api.ts";
 import { artifactAt, artifactParams, artifactPath } from "./path-params.api.ts";
 

@@ -1,9 +1,9 @@
 // The SBOM record of a manifest. It exists only while the repository has the manifest: a writer
 // locks the manifest link or reads the record, and the manifest's deletion removes it.
 
-import type { SbomRecord } from "../../content/assessments/sbom-types.core.ts";
-import { byManifest } from "../../meta/key-formats.ts";
-import { json, table } from "../../meta/table.ts";
+import { byManifest } from "../../base/meta/key-formats.ts";
+import { json, table } from "../../base/meta/table.ts";
+import type { SbomRecord } from "./sbom-types.core.ts";
 
 export const sbomRecords = table({
   prefix: ["sbom", 1],

@@ -4,16 +4,11 @@
 import type { Transaction } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import type { LayerIndex } from "@sampan/scanner/layers";
-import type {
-  MergedSummary,
-  ReportedFinding,
-  Scan,
-  ScanStatus,
-} from "../../../content/assessments/scan-types.core.ts";
-import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
-import { byManifest, digest, rising } from "../../../meta/key-formats.ts";
-import { empty, json, type Repair, table } from "../../../meta/table.ts";
+import { byManifest, digest, rising } from "../../base/meta/key-formats.ts";
+import { empty, json, type Repair, table } from "../../base/meta/table.ts";
+import type { ManifestOf } from "../manifests/manifest-records.ts";
 import { compressed } from "./compressed.store.ts";
+import type { MergedSummary, ReportedFinding, Scan, ScanStatus } from "./scan-types.core.ts";
 
 export interface ImageRecord extends Omit<Scan, "children"> {
   readonly type: "image";

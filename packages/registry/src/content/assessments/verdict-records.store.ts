@@ -1,7 +1,7 @@
 // The signature verdict of a manifest, which the manifest's deletion removes.
 
-import { byManifest } from "../../meta/key-formats.ts";
-import { json, table } from "../../meta/table.ts";
+import { byManifest } from "../../base/meta/key-formats.ts";
+import { json, table } from "../../base/meta/table.ts";
 import type { ImageVerdict } from "./verdict-types.core.ts";
 
 /** Only an image that has attachments has one. Without it, the signatures are verified again. */

@@ -2,11 +2,9 @@
 
 import assert from "node:assert/strict";
 import test from "node:test";
-import type { ProjectName } from "../../core/project-name.ts";
-import { createProject } from "../../features/projects/project-creation.store.ts";
-import { deleteProject } from "../../features/projects/project-removal.store.ts";
-import { brokenInvariants } from "../../meta/testing/invariants.ts";
-import type { MetaWorld } from "../../meta/testing/meta-world.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { brokenInvariants } from "../../base/meta/testing/invariants.ts";
+import type { MetaWorld } from "../../base/meta/testing/meta-world.ts";
 import {
   digestOf,
   failure,
@@ -22,7 +20,9 @@ import {
   uploadBlobs,
   value,
   withMeta,
-} from "../../meta/testing/meta-world.ts";
+} from "../../base/meta/testing/meta-world.ts";
+import { createProject } from "../../projects/lifecycle/project-creation.store.ts";
+import { deleteProject } from "../../projects/lifecycle/project-removal.store.ts";
 import { createUpload, deleteUpload, findUpload, listUploadsOlder } from "../uploads/uploads.ts";
 import { commitBlob, deleteBlob, findBlob, listBlobRepositories, mountBlob } from "./blob-links.ts";
 import { blobRecords } from "./blob-records.ts";

@@ -9,27 +9,23 @@ import type { Result } from "@sampan/env";
 import { assert, err, ok } from "@sampan/env";
 import type { Key, Range, Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import type { BlobLocation } from "../../blobs/blobs.ts";
-import { projectOf } from "../../core/project-name.ts";
-import { noteForJournal } from "../../features/journal/notes.store.ts";
-import type { QuotaExcess } from "../../features/quotas/quota.core.ts";
-import {
-  bytesIn,
-  refreshPendingLinks,
-  reserveBlob,
-} from "../../features/quotas/quota-reservations.store.ts";
-import { pendingLinks, quotaRecords } from "../../features/quotas/tables.store.ts";
-import { type GroupedWrite, runGrouped } from "../../meta/group-commit.ts";
-import { getGroups } from "../../meta/groups.ts";
-import { keyAfter } from "../../meta/keys.ts";
-import type { CommitFailure } from "../../meta/outcome.ts";
-import { runTransaction } from "../../meta/outcome.ts";
-import { readable } from "../../meta/record-bytes.ts";
-import type { RecordState } from "../../meta/record-state.ts";
-import { live } from "../../meta/record-state.ts";
-import { hasRows } from "../../meta/table-scans.ts";
+import type { BlobLocation } from "../../base/blobs/blobs.ts";
+import { projectOf } from "../../base/core/project-name.ts";
+import { type GroupedWrite, runGrouped } from "../../base/meta/group-commit.ts";
+import { getGroups } from "../../base/meta/groups.ts";
+import { keyAfter } from "../../base/meta/keys.ts";
+import type { CommitFailure } from "../../base/meta/outcome.ts";
+import { runTransaction } from "../../base/meta/outcome.ts";
+import { readable } from "../../base/meta/record-bytes.ts";
+import type { RecordState } from "../../base/meta/record-state.ts";
+import { live } from "../../base/meta/record-state.ts";
+import { hasRows } from "../../base/meta/table-scans.ts";
 import { addNewLink, addWork, type WorkItem } from "../gc/work-queue.ts";
+import { noteForJournal } from "../journal/notes.store.ts";
 import { admissionKeys, type ProjectUnknown, refusalIn } from "../project-admission.ts";
+import type { QuotaExcess } from "../quotas/quota.core.ts";
+import { bytesIn, refreshPendingLinks, reserveBlob } from "../quotas/quota-reservations.store.ts";
+import { pendingLinks, quotaRecords } from "../quotas/tables.store.ts";
 import { type BlobLinkRecord, blobLinks, referenceRows } from "../references.ts";
 import { uploadRecords } from "../uploads/uploads.ts";
 import type { BlobRecord } from "./blob-records.ts";

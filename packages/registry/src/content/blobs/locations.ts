@@ -6,10 +6,10 @@
 import { IoError } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import type { BlobLocation } from "../../blobs/blobs.ts";
-import { type KeyFormat, text } from "../../meta/key-formats.ts";
-import { RecordReader, RecordWriter } from "../../meta/record-bytes.ts";
-import { table } from "../../meta/table.ts";
+import type { BlobLocation } from "../../base/blobs/blobs.ts";
+import { type KeyFormat, text } from "../../base/meta/key-formats.ts";
+import { RecordReader, RecordWriter } from "../../base/meta/record-bytes.ts";
+import { table } from "../../base/meta/table.ts";
 
 const locationVersion = 1;
 

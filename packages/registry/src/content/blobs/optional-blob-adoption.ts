@@ -2,13 +2,13 @@
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { projectOf } from "../../core/project-name.ts";
-import { noteForJournal } from "../../features/journal/notes.store.ts";
-import { isNamedIn } from "../../features/quotas/quota-charge.store.ts";
-import { noteCount, quotaRecords } from "../../features/quotas/tables.store.ts";
-import { hasRows } from "../../meta/table-scans.ts";
+import { projectOf } from "../../base/core/project-name.ts";
+import { hasRows } from "../../base/meta/table-scans.ts";
 import { awaitedBlobs } from "../gc/tables.ts";
+import { noteForJournal } from "../journal/notes.store.ts";
 import { manifestLinks } from "../manifests/manifest-records.ts";
+import { isNamedIn } from "../quotas/quota-charge.store.ts";
+import { noteCount, quotaRecords } from "../quotas/tables.store.ts";
 import { referenceRows } from "../references.ts";
 
 interface BlobOf {

@@ -3,8 +3,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { type Digest, mediaTypes } from "@sampan/oci/model";
-import { deleteArtifact } from "../../features/artifacts/deletion/artifact-removal.store.ts";
-import { countUsage } from "../../features/quotas/usage-count.store.ts";
 import {
   app,
   blobBytes,
@@ -18,9 +16,9 @@ import {
   runPhase,
   team,
   usedBytes,
-} from "../../meta/testing/deletion-world.ts";
-import { entriesOf } from "../../meta/testing/invariants.ts";
-import type { MetaWorld, TestManifest } from "../../meta/testing/meta-world.ts";
+} from "../../base/meta/testing/deletion-world.ts";
+import { entriesOf } from "../../base/meta/testing/invariants.ts";
+import type { MetaWorld, TestManifest } from "../../base/meta/testing/meta-world.ts";
 import {
   failure,
   nowMs,
@@ -31,7 +29,9 @@ import {
   uploadBlobs,
   value,
   withMeta,
-} from "../../meta/testing/meta-world.ts";
+} from "../../base/meta/testing/meta-world.ts";
+import { deleteArtifact } from "../artifacts/deletion/artifact-removal.store.ts";
+import { countUsage } from "../quotas/usage-count.store.ts";
 import { referenceRows } from "../references.ts";
 import { deleteBlob, findBlob, locateBlob, mountBlob } from "./blob-links.ts";
 import { blobRecords } from "./blob-records.ts";

@@ -5,11 +5,11 @@ import { createHash } from "node:crypto";
 import { assert, ok } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { type Digest, pieceHashesBytes } from "@sampan/oci/model";
-import { digest } from "../../meta/key-formats.ts";
+import { digest } from "../../base/meta/key-formats.ts";
 
-import { runTransaction } from "../../meta/outcome.ts";
-import { table } from "../../meta/table.ts";
-import { raw } from "../../meta/value-formats.ts";
+import { runTransaction } from "../../base/meta/outcome.ts";
+import { table } from "../../base/meta/table.ts";
+import { raw } from "../../base/meta/value-formats.ts";
 import { blobRecords } from "./blob-records.ts";
 
 const version = Uint8Array.of(1);

@@ -2,14 +2,14 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { listBlobRepositories } from "../../content/blobs/blob-links.ts";
-import { locateBlobs } from "../../content/manifests/batch-lookups.ts";
-import { manifestOutlines } from "../../content/manifests/content-records.ts";
-import { referenceRows } from "../../content/references.ts";
-import { manifestTags } from "../../content/tags/tag-times.ts";
-import { ignoreUnreadable } from "../../meta/record-bytes.ts";
-import { hasRows } from "../../meta/table-scans.ts";
-import { findProjectById } from "../projects/projects.store.ts";
+import { ignoreUnreadable } from "../../base/meta/record-bytes.ts";
+import { hasRows } from "../../base/meta/table-scans.ts";
+import { findProjectById } from "../../base/settings/projects/projects.store.ts";
+import { listBlobRepositories } from "../blobs/blob-links.ts";
+import { locateBlobs } from "../manifests/batch-lookups.ts";
+import { manifestOutlines } from "../manifests/content-records.ts";
+import { referenceRows } from "../references.ts";
+import { manifestTags } from "../tags/tag-times.ts";
 import { type EntryOf, holderOf } from "../trash/entries/keys.store.ts";
 import {
   entryTags,

@@ -2,8 +2,8 @@
 
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { blobRecords } from "../../content/blobs/blob-records.ts";
-import { snapshotPerRead } from "../../meta/snapshot.ts";
+import { snapshotPerRead } from "../../base/meta/snapshot.ts";
+import { blobRecords } from "../blobs/blob-records.ts";
 
 /** Each page has its own snapshot, so that a long sum does not hold back the store's GC. */
 export async function sumBlobBytes(env: Env, store: Store, signal?: AbortSignal): Promise<number> {

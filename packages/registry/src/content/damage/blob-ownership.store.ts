@@ -1,13 +1,13 @@
-// Reads and changes the record of the claims on the blob store (meta/blob-ownership.ts).
+// Reads and changes the record of the claims on the blob store (base/meta/blob-ownership.ts).
 
 import { err, errorCode, ok, type Result } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
-import type { BlobLocation } from "../../blobs/blobs.ts";
-import { checkBlobLocation } from "../../blobs/location.ts";
-import { locationOwners } from "../../content/blobs/locations.ts";
-import { type BlobOwnership, blobOwnership } from "../../meta/blob-ownership.ts";
-import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import type { BlobLocation } from "../../base/blobs/blobs.ts";
+import { checkBlobLocation } from "../../base/blobs/location.ts";
+import { type BlobOwnership, blobOwnership } from "../../base/meta/blob-ownership.ts";
+import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { locationOwners } from "../blobs/locations.ts";
 
 export function readBlobOwnership(store: Store): Promise<BlobOwnership> {
   return withSnapshot(store, read);

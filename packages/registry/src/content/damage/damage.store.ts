@@ -8,21 +8,21 @@ import type { Result } from "@sampan/env";
 import { assert, ok } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, Reference, RepositoryName } from "@sampan/oci/model";
-import type { BlobLocation } from "../../blobs/blobs.ts";
-import { type BlobRecord, blobRecords } from "../../content/blobs/blob-records.ts";
-import { locationOwners } from "../../content/blobs/locations.ts";
+import type { BlobLocation } from "../../base/blobs/blobs.ts";
+import { readBatch } from "../../base/meta/batch.ts";
+import { single } from "../../base/meta/key-formats.ts";
+import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
+import { readable } from "../../base/meta/record-bytes.ts";
+import { json, table } from "../../base/meta/table.ts";
+import { type BlobRecord, blobRecords } from "../blobs/blob-records.ts";
+import { locationOwners } from "../blobs/locations.ts";
+import { noteForJournal } from "../journal/notes.store.ts";
 import {
   type ManifestContent,
   manifestContents,
   manifestOutlines,
-} from "../../content/manifests/content-records.ts";
-import { decodeStat, type ManifestStat, statKeys } from "../../content/manifests/manifests.ts";
-import { readBatch } from "../../meta/batch.ts";
-import { single } from "../../meta/key-formats.ts";
-import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { readable } from "../../meta/record-bytes.ts";
-import { json, table } from "../../meta/table.ts";
-import { noteForJournal } from "../journal/notes.store.ts";
+} from "../manifests/content-records.ts";
+import { decodeStat, type ManifestStat, statKeys } from "../manifests/manifests.ts";
 import { hasSuspects, putSuspect, suspectAt } from "./suspects.store.ts";
 
 /** Further damaged manifests are reported, and a push repairs them, but HEAD still returns 200. */

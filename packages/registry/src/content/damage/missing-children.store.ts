@@ -3,13 +3,13 @@
 
 import type { Key, Reader, Store } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { manifestOutlines } from "../../content/manifests/content-records.ts";
-import { manifestLinks } from "../../content/manifests/manifest-records.ts";
-import { referenceRows } from "../../content/references.ts";
-import { projectOf } from "../../core/project-name.ts";
-import { keyAfter } from "../../meta/keys.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { findProject } from "../projects/projects.store.ts";
+import { projectOf } from "../../base/core/project-name.ts";
+import { keyAfter } from "../../base/meta/keys.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { findProject } from "../../base/settings/projects/projects.store.ts";
+import { manifestOutlines } from "../manifests/content-records.ts";
+import { manifestLinks } from "../manifests/manifest-records.ts";
+import { referenceRows } from "../references.ts";
 import { holderOf } from "../trash/entries/keys.store.ts";
 
 export interface IncompleteIndex {

@@ -2,17 +2,17 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { listBlobRepositories } from "../../../content/blobs/blob-links.ts";
-import { hasLeases } from "../../../content/blobs/layer-leases.ts";
-import { comparisons, hasPurgesLeft } from "../../../content/journal/lost-purges.store.ts";
-import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
-import { referenceRows } from "../../../content/references.ts";
-import { readEpoch } from "../../../meta/epoch.ts";
-import { hasRows } from "../../../meta/table-scans.ts";
-import { findProjectById } from "../../projects/projects.store.ts";
-import { holderOf } from "../../trash/entries/keys.store.ts";
-import { findEntry, repositoryOf } from "../../trash/entries/records.store.ts";
-import type { StoredCopy } from "../damage.store.ts";
+import { readEpoch } from "../../base/meta/epoch.ts";
+import { hasRows } from "../../base/meta/table-scans.ts";
+import { findProjectById } from "../../base/settings/projects/projects.store.ts";
+import { listBlobRepositories } from "../blobs/blob-links.ts";
+import { hasLeases } from "../blobs/layer-leases.ts";
+import { comparisons, hasPurgesLeft } from "../journal/lost-purges.store.ts";
+import type { ManifestOf } from "../manifests/manifest-records.ts";
+import { referenceRows } from "../references.ts";
+import { holderOf } from "../trash/entries/keys.store.ts";
+import { findEntry, repositoryOf } from "../trash/entries/records.store.ts";
+import type { StoredCopy } from "./damage.store.ts";
 
 type Content = Pick<StoredCopy, "kind" | "digest">;
 

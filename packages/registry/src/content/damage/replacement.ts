@@ -3,8 +3,8 @@
 
 import { IoError } from "@sampan/env";
 import { createDigester, digestAlgorithm, manifestBytesMax } from "@sampan/oci/model";
-import type { BlobStore } from "../../blobs/blobs.ts";
-import type { ManifestContent } from "../../content/manifests/content-records.ts";
+import type { BlobStore } from "../../base/blobs/blobs.ts";
+import type { ManifestContent } from "../manifests/content-records.ts";
 import { replaceBlobContent, replaceManifestContent } from "./damage.store.ts";
 import type { StoredRecord } from "./stored.store.ts";
 import type { VerificationDeps } from "./verification.ts";

@@ -4,11 +4,11 @@
 
 import { type Env, errorMessage, ok } from "@sampan/env";
 import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
-import { single } from "../../meta/key-formats.ts";
-import { runTransaction } from "../../meta/outcome.ts";
-import { readable } from "../../meta/record-bytes.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { empty, json, table } from "../../meta/table.ts";
+import { single } from "../../base/meta/key-formats.ts";
+import { runTransaction } from "../../base/meta/outcome.ts";
+import { readable } from "../../base/meta/record-bytes.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { empty, json, table } from "../../base/meta/table.ts";
 
 const changedTogetherMax = 500;
 

@@ -11,11 +11,11 @@ import {
   digestAlgorithm,
 } from "@sampan/oci/model";
 import { isAccessDenied } from "@sampan/oci/objects";
-import type { BlobBody, BlobLocation, BlobStore } from "../../blobs/blobs.ts";
-import { streamBlobBody } from "../../blobs/body-stream.ts";
-import { readBlobBody } from "../../blobs/whole-body.ts";
-import { findLocations } from "../../content/blobs/locations.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import type { BlobBody, BlobLocation, BlobStore } from "../../base/blobs/blobs.ts";
+import { streamBlobBody } from "../../base/blobs/body-stream.ts";
+import { readBlobBody } from "../../base/blobs/whole-body.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { findLocations } from "../blobs/locations.ts";
 import { isSameCopy, markDamage } from "./damage.store.ts";
 import { noteDenied } from "./denied.store.ts";
 import { findStored, listNeighbours, readStored, type StoredRecord } from "./stored.store.ts";

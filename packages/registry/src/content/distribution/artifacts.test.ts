@@ -3,9 +3,9 @@
 
 import assert from "node:assert/strict";
 import { computeDigest, type DigestAlgorithm, mediaTypes } from "@sampan/oci/model";
-import type { ProjectName } from "../core/project-name.ts";
-import { createImmutableRule } from "../features/immutability/immutable-tags.store.ts";
-import { value } from "../meta/testing/meta-world.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { value } from "../../base/meta/testing/meta-world.ts";
+import { createImmutableRule } from "../immutability/immutable-tags.store.ts";
 import { errorCodes, jsonOf } from "./testing/http-client.ts";
 import {
   absentDigest,

@@ -9,7 +9,7 @@ import { type BadInput, badInputs, blobBytes, repository } from "./testing/bad-i
 import type { Answer } from "./testing/http-client.ts";
 import { type PushedImage, type RegistryWorld, worldTest } from "./testing/registry-world.ts";
 
-const page = fileURLToPath(new URL("../../../../docs/reference/bad-inputs.md", import.meta.url));
+const page = fileURLToPath(new URL("../../../../../docs/reference/bad-inputs.md", import.meta.url));
 
 worldTest("the bad-inputs page matches the responses", {}, async (world) => {
   const image = await world.pushImage(repository, "v1", "a");

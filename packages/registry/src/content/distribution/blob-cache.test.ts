@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import { parseRepositoryName, uncountedHeaders } from "@sampan/oci/model";
 import { checkParts } from "@sampan/oci/testing";
-import { streamBlobBody } from "../blobs/body-stream.ts";
-import { overriding } from "../blobs/overriding.ts";
-import { findBlob } from "../content/blobs/blob-links.ts";
-import { withSnapshot } from "../meta/snapshot.ts";
+import { streamBlobBody } from "../../base/blobs/body-stream.ts";
+import { overriding } from "../../base/blobs/overriding.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { findBlob } from "../blobs/blob-links.ts";
 import { type RegistryWorld, type WorldOptions, worldTest } from "./testing/registry-world.ts";
 
 const parsed = parseRepositoryName("library/app");

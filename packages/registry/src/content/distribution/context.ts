@@ -3,11 +3,11 @@
 import type { Env } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import type { Auth } from "../auth/auth.ts";
-import type { BlobStore } from "../blobs/blobs.ts";
-import type { BlobCache } from "../blobs/cache/cache.ts";
-import type { ManifestStat } from "../content/manifests/manifests.ts";
-import type { PullCounter } from "../features/pulls/pulls.job.ts";
+import type { Auth } from "../../access/auth/auth.ts";
+import type { BlobStore } from "../../base/blobs/blobs.ts";
+import type { BlobCache } from "../../base/blobs/cache/cache.ts";
+import type { ManifestStat } from "../manifests/manifests.ts";
+import type { PullCounter } from "../pulls/pulls.job.ts";
 import type { ConcurrencyLimit, PerClientLimit } from "./concurrency-limit.ts";
 import type { DamageChecks } from "./damage-checks.ts";
 import type { DeletionGate } from "./deletion-gate.ts";

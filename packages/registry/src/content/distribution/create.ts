@@ -5,14 +5,18 @@ import type { Env } from "@sampan/env";
 import { memoryBudget } from "@sampan/env/memory";
 import type { Store } from "@sampan/kv/txn";
 import type { Digest, DigestAlgorithm } from "@sampan/oci/model";
-import type { Auth } from "../auth/auth.ts";
-import type { BlobBody, BlobStore } from "../blobs/blobs.ts";
-import { type BlobCache, type BlobCacheOptions, createBlobCache } from "../blobs/cache/cache.ts";
-import { createCacheMetrics } from "../blobs/cache/metrics.ts";
-import type { OpenLocalRepository } from "../content/repositories/local-repository.ts";
-import type { PullCounter } from "../features/pulls/pulls.job.ts";
-import type { OriginOf } from "../http/origin.ts";
-import type { RequestOutcomes } from "../http/outcomes.ts";
+import type { Auth } from "../../access/auth/auth.ts";
+import type { BlobBody, BlobStore } from "../../base/blobs/blobs.ts";
+import {
+  type BlobCache,
+  type BlobCacheOptions,
+  createBlobCache,
+} from "../../base/blobs/cache/cache.ts";
+import { createCacheMetrics } from "../../base/blobs/cache/metrics.ts";
+import type { OriginOf } from "../../base/http/origin.ts";
+import type { RequestOutcomes } from "../../base/http/outcomes.ts";
+import type { PullCounter } from "../pulls/pulls.job.ts";
+import type { OpenLocalRepository } from "../repositories/local-repository.ts";
 import { ConcurrencyLimit, PerClientLimit } from "./concurrency-limit.ts";
 import type {
   CheckPush,

@@ -4,12 +4,8 @@ import type { Env } from "@sampan/env";
 import { SingleFlight, waitAtMost } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
 import { type Digest, verifyDigest } from "@sampan/oci/model";
-import type { FoundManifest } from "../content/manifests/manifests.ts";
-import {
-  type Depth,
-  reportSuspect,
-  type VerificationDeps,
-} from "../features/storage/verification.ts";
+import { type Depth, reportSuspect, type VerificationDeps } from "../damage/verification.ts";
+import type { FoundManifest } from "../manifests/manifests.ts";
 import { type NoteDownload, watchDownloads } from "./repeated-downloads.ts";
 
 /** Marked bytes that keep their size and modification time are read at most this often. */

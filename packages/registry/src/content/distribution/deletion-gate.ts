@@ -7,14 +7,14 @@
 import type { Env, Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
+import type { CommitFailure } from "../../base/meta/outcome.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
 import {
   deletionNoticeMs,
   finishDeletion,
   isBeingDeleted,
   listDeletions,
-} from "../content/repositories/repository-removal.ts";
-import type { CommitFailure } from "../meta/outcome.ts";
-import { withSnapshot } from "../meta/snapshot.ts";
+} from "../repositories/repository-removal.ts";
 
 export interface DeletionGate {
   /** Returns false without a promise if no repository at all is being deleted. */

@@ -3,14 +3,14 @@
 import { errorCode } from "@sampan/env";
 import { parseDigest, parseRepositoryName, parseTag } from "@sampan/oci/model";
 import { isAccessDenied } from "@sampan/oci/objects";
-import { blobRecords } from "../content/blobs/blob-records.ts";
-import { manifestContents } from "../content/manifests/content-records.ts";
-import { manifestLinks, tagRecords } from "../content/manifests/manifest-records.ts";
-import { blobLinks } from "../content/references.ts";
-import { addSuspects, suspectAt } from "../features/storage/suspects.store.ts";
-import { isBrokenFile } from "../features/storage/verification.ts";
-import { isUnreadable, readable } from "../meta/record-bytes.ts";
-import { withSnapshot } from "../meta/snapshot.ts";
+import { isUnreadable, readable } from "../../base/meta/record-bytes.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { blobRecords } from "../blobs/blob-records.ts";
+import { addSuspects, suspectAt } from "../damage/suspects.store.ts";
+import { isBrokenFile } from "../damage/verification.ts";
+import { manifestContents } from "../manifests/content-records.ts";
+import { manifestLinks, tagRecords } from "../manifests/manifest-records.ts";
+import { blobLinks } from "../references.ts";
 import type { DistributionContext } from "./context.ts";
 import type { Match } from "./matcher.ts";
 

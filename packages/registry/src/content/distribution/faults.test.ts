@@ -10,8 +10,8 @@ import { setTimeout } from "node:timers/promises";
 import { IoError } from "@sampan/env";
 import { type StrictRates, strictStorm } from "@sampan/kv/txn/strict";
 import { computeDigest } from "@sampan/oci/model";
-import type { BlobLocation, BlobStore, BlobUpload } from "../blobs/blobs.ts";
-import { overriding } from "../blobs/overriding.ts";
+import type { BlobLocation, BlobStore, BlobUpload } from "../../base/blobs/blobs.ts";
+import { overriding } from "../../base/blobs/overriding.ts";
 import { errorCodes } from "./testing/http-client.ts";
 import {
   manifestOf,

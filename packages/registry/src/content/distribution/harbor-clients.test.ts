@@ -1,11 +1,11 @@
 // What Harbor's scripts expect of /v2/ beyond the OCI specification.
 
 import assert from "node:assert/strict";
-import { listTimedTags } from "../content/tags/tags.ts";
-import type { ProjectName } from "../core/project-name.ts";
-import { createImmutableRule } from "../features/immutability/immutable-tags.store.ts";
-import { runLoops } from "../meta/loop-runner.ts";
-import { repository, value } from "../meta/testing/meta-world.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { runLoops } from "../../base/meta/loop-runner.ts";
+import { repository, value } from "../../base/meta/testing/meta-world.ts";
+import { createImmutableRule } from "../immutability/immutable-tags.store.ts";
+import { listTimedTags } from "../tags/tags.ts";
 import { ociManifest, worldTest } from "./testing/registry-world.ts";
 
 const manifests = "/v2/library/app/manifests";

@@ -6,16 +6,16 @@ import { waitAtMost } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Reader, Store } from "@sampan/kv/txn";
 import { type Digest, parseManifest } from "@sampan/oci/model";
-import type { BlobOf } from "../content/blobs/blob-links.ts";
-import { type LayerLease, layerLeases, putLease } from "../content/blobs/layer-leases.ts";
-import { readContents } from "../content/manifests/batch-lookups.ts";
-import { findOrigin } from "../content/manifests/lazy-copies.ts";
-import { listReferring } from "../content/references.ts";
-import { isReadOnly } from "../features/configuration/configuration.store.ts";
-import { findDeletedImage, leaseFor } from "../features/lazy-pull/kept-layers.store.ts";
-import type { PullCounter } from "../features/pulls/pulls.job.ts";
-import { runTransaction } from "../meta/outcome.ts";
-import { withSnapshot } from "../meta/snapshot.ts";
+import { runTransaction } from "../../base/meta/outcome.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { isReadOnly } from "../../base/settings/system/configuration.store.ts";
+import type { BlobOf } from "../blobs/blob-links.ts";
+import { type LayerLease, layerLeases, putLease } from "../blobs/layer-leases.ts";
+import { findDeletedImage, leaseFor } from "../lazy-pull/kept-layers.store.ts";
+import { readContents } from "../manifests/batch-lookups.ts";
+import { findOrigin } from "../manifests/lazy-copies.ts";
+import type { PullCounter } from "../pulls/pulls.job.ts";
+import { listReferring } from "../references.ts";
 import { isLazyLayer } from "./piece-hashing.ts";
 
 /** A failure is only logged. Hot path: returns null if the layer was noted recently. */

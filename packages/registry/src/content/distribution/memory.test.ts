@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { buffer } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
 import { overdraftsMax, setMemoryBudget } from "@sampan/env/memory";
-import { startS3World } from "../blobs/testing/s3-world.ts";
+import { startS3World } from "../../base/blobs/testing/s3-world.ts";
 import { rangedMemoryBytes } from "./http/stream-responses.ts";
 import { RegistryWorld } from "./testing/registry-world.ts";
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { probeHeader } from "@sampan/oci/model";
-import { condemnRepository } from "../features/projects/repository-deletion.store.ts";
-import { by } from "../meta/testing/deletion-world.ts";
-import { repository, value } from "../meta/testing/meta-world.ts";
+import { by } from "../../base/meta/testing/deletion-world.ts";
+import { repository, value } from "../../base/meta/testing/meta-world.ts";
+import { condemnRepository } from "../repositories/repository-deletion.store.ts";
 import { worldTest } from "./testing/registry-world.ts";
 
 worldTest("to a probe, a repository that is being deleted is absent", {}, async (world) => {

@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { readFile, writeFile } from "node:fs/promises";
 import { createSimulatedRandom } from "@sampan/env/simulated";
 import { computeDigest, createPieceHasher, pieceHashesHeader } from "@sampan/oci/model";
-import type { BlobStore } from "../blobs/blobs.ts";
-import { overriding } from "../blobs/overriding.ts";
-import { locateBlob } from "../content/blobs/blob-links.ts";
-import { pieceHashRecords } from "../content/blobs/piece-hashes.ts";
-import { changeConfiguration } from "../features/configuration/configuration.store.ts";
-import { withSnapshot } from "../meta/snapshot.ts";
+import type { BlobStore } from "../../base/blobs/blobs.ts";
+import { overriding } from "../../base/blobs/overriding.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { changeConfiguration } from "../../base/settings/system/configuration.store.ts";
+import { locateBlob } from "../blobs/blob-links.ts";
+import { pieceHashRecords } from "../blobs/piece-hashes.ts";
 import { PieceHashing } from "./piece-hashing.ts";
 import {
   manifestOf,

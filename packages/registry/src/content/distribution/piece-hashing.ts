@@ -6,17 +6,17 @@ import { Semaphore, SingleFlight, waitAtMost } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Store } from "@sampan/kv/txn";
 import type { Descriptor, Digest, Manifest } from "@sampan/oci/model";
-import type { BlobStore } from "../blobs/blobs.ts";
-import { locateBlob } from "../content/blobs/blob-links.ts";
+import type { BlobStore } from "../../base/blobs/blobs.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { isReadOnly } from "../../base/settings/system/configuration.store.ts";
+import { locateBlob } from "../blobs/blob-links.ts";
 import {
   findPieceHashes,
   hasPieceHashes,
   type SizedBlob,
   storePieceHashes,
-} from "../content/blobs/piece-hashes.ts";
-import { isReadOnly } from "../features/configuration/configuration.store.ts";
-import type { Depth } from "../features/storage/verification.ts";
-import { withSnapshot } from "../meta/snapshot.ts";
+} from "../blobs/piece-hashes.ts";
+import type { Depth } from "../damage/verification.ts";
 import type { DamageChecks } from "./damage-checks.ts";
 import { hashBody } from "./piece-pass.ts";
 import { PushedLayers } from "./pushed-layers.ts";

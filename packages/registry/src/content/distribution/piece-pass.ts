@@ -2,9 +2,9 @@
 
 import { IoError } from "@sampan/env";
 import { digestAlgorithm, digestHex, pieceBytes } from "@sampan/oci/model";
-import type { BlobBody } from "../blobs/blobs.ts";
-import { streamBlobBody } from "../blobs/body-stream.ts";
-import type { SizedBlob } from "../content/blobs/piece-hashes.ts";
+import type { BlobBody } from "../../base/blobs/blobs.ts";
+import { streamBlobBody } from "../../base/blobs/body-stream.ts";
+import type { SizedBlob } from "../blobs/piece-hashes.ts";
 import { copyInto, newBuffer } from "./upload-buffers.ts";
 import type { HashPool } from "./uploads/hash-pool.ts";
 import { readInSteps } from "./uploads/stored-hash.ts";

@@ -4,12 +4,12 @@
 import type { Env } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Store } from "@sampan/kv/txn";
-import type { Auth } from "../auth/auth.ts";
-import { revalidateMs } from "../auth/verification/credential-cache.ts";
-import type { ProjectName } from "../core/project-name.ts";
-import type { Project } from "../features/projects/projects.store.ts";
-import { findEffectiveProject } from "../features/system-policy/policy.store.ts";
-import { withSnapshot } from "../meta/snapshot.ts";
+import type { Auth } from "../../access/auth/auth.ts";
+import { revalidateMs } from "../../access/auth/verification/credential-cache.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { findEffectiveProject } from "../../base/settings/policies/policy.store.ts";
+import type { Project } from "../../base/settings/projects/projects.store.ts";
 
 /** Returns null for an unknown project, and a promise only while the project is being read. */
 export type ProjectCache<Value> = (name: ProjectName) => Value | null | Promise<Value | null>;

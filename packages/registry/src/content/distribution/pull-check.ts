@@ -1,11 +1,11 @@
-// The interface through which a feature adds a check to the pull policy (distribution/pull-policy.ts).
+// The interface through which a feature adds a check to the pull policy (content/distribution/pull-policy.ts).
 
 import type { Snapshot } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import type { ManifestKinds } from "../../content/manifests/manifest-kinds.ts";
-import type { ManifestStat } from "../../content/manifests/manifests.ts";
-import type { Project } from "../../features/projects/projects.store.ts";
-import type { Identity } from "../identity.ts";
+import type { Identity } from "../../access/auth/identity.ts";
+import type { Project } from "../../base/settings/projects/projects.store.ts";
+import type { ManifestKinds } from "../manifests/manifest-kinds.ts";
+import type { ManifestStat } from "../manifests/manifests.ts";
 
 export interface PullCheck {
   /** Identifies the check in logs, metrics and error details. */

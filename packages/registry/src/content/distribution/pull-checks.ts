@@ -1,6 +1,6 @@
 // Enforces the minimums on pulls, by running a check a second time with their settings.
 
-import type { PullCheck } from "../../auth/permissions/pull-check.ts";
+import type { PullCheck } from "./pull-check.ts";
 
 /** The minimum comes first, since no change to the project lifts its denial. */
 export function withMinimum(own: PullCheck, { checksSigningTools = false } = {}): PullCheck[] {

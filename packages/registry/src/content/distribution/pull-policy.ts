@@ -6,15 +6,15 @@ import { type Env, errorMessage } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Snapshot, Store } from "@sampan/kv/txn";
 import { uncountedHeaders } from "@sampan/oci/model";
-import { type Auth, actorOf } from "../auth/auth.ts";
-import type { Pull, PullCheck } from "../auth/permissions/pull-check.ts";
-import type { BlobStore } from "../blobs/blobs.ts";
-import { judgedManifests } from "../content/manifests/judged-manifests.ts";
-import { createManifestKinds } from "../content/manifests/manifest-kinds.ts";
-import type { ManifestStat } from "../content/manifests/manifests.ts";
-import { projectOf } from "../core/project-name.ts";
-import type { Project } from "../features/projects/projects.store.ts";
+import { type Auth, actorOf } from "../../access/auth/auth.ts";
+import type { BlobStore } from "../../base/blobs/blobs.ts";
+import { projectOf } from "../../base/core/project-name.ts";
+import type { Project } from "../../base/settings/projects/projects.store.ts";
+import { judgedManifests } from "../manifests/judged-manifests.ts";
+import { createManifestKinds } from "../manifests/manifest-kinds.ts";
+import type { ManifestStat } from "../manifests/manifests.ts";
 import { createProjectCache } from "./project-cache.ts";
+import type { Pull, PullCheck } from "./pull-check.ts";
 import { type Call, headerOf, isProbe } from "./request.ts";
 
 export interface PullDenial {

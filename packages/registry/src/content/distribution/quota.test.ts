@@ -4,10 +4,10 @@ import assert from "node:assert/strict";
 import { mock } from "node:test";
 import { trustedTime } from "@sampan/env";
 import { computeDigest } from "@sampan/oci/model";
-import type { ProjectName } from "../core/project-name.ts";
-import { createProject } from "../features/projects/project-creation.store.ts";
-import { readQuota } from "../features/quotas/quotas.store.ts";
-import { withSnapshot } from "../meta/snapshot.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { createProject } from "../../projects/lifecycle/project-creation.store.ts";
+import { readQuota } from "../quotas/quotas.store.ts";
 import {
   manifestOf,
   ociManifest,

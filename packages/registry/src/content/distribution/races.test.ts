@@ -5,10 +5,15 @@ import assert from "node:assert/strict";
 import { truncate } from "node:fs/promises";
 import type { Store } from "@sampan/kv/txn";
 import { computeDigest, type RepositoryName } from "@sampan/oci/model";
-import { commitBlob, deleteBlob } from "../content/blobs/blob-links.ts";
-import { deleteManifest } from "../content/manifests/manifest-removal.ts";
-import { deleteUpload, listUploadsOlder } from "../content/uploads/uploads.ts";
-import { isStored, overlapped, undeterminedOnce, value } from "../meta/testing/meta-world.ts";
+import {
+  isStored,
+  overlapped,
+  undeterminedOnce,
+  value,
+} from "../../base/meta/testing/meta-world.ts";
+import { commitBlob, deleteBlob } from "../blobs/blob-links.ts";
+import { deleteManifest } from "../manifests/manifest-removal.ts";
+import { deleteUpload, listUploadsOlder } from "../uploads/uploads.ts";
 import { errorCodes } from "./testing/http-client.ts";
 import {
   manifestOf,

@@ -4,10 +4,10 @@ import assert from "node:assert/strict";
 import type { Env } from "@sampan/env";
 import { ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { type Auth, createAuth } from "../auth/auth.ts";
-import { putManifest } from "../content/manifests/manifest-push.ts";
-import { deleteArtifact } from "../features/artifacts/deletion/artifact-removal.store.ts";
-import { repository, testImage, uploadBlobs, value } from "../meta/testing/meta-world.ts";
+import { type Auth, createAuth } from "../../access/auth/auth.ts";
+import { repository, testImage, uploadBlobs, value } from "../../base/meta/testing/meta-world.ts";
+import { deleteArtifact } from "../artifacts/deletion/artifact-removal.store.ts";
+import { putManifest } from "../manifests/manifest-push.ts";
 import { worldTest } from "./testing/registry-world.ts";
 
 const app = repository("library/app");

@@ -8,10 +8,10 @@ import {
   type RepositoryName,
   type Tag,
 } from "@sampan/oci/model";
-import type { BlobBody } from "../blobs/blobs.ts";
-import type { ProjectUnknown } from "../content/project-admission.ts";
-import { projectOf } from "../core/project-name.ts";
-import { describeExcess, type QuotaExcess } from "../features/quotas/quota.core.ts";
+import type { BlobBody } from "../../base/blobs/blobs.ts";
+import { projectOf } from "../../base/core/project-name.ts";
+import type { ProjectUnknown } from "../project-admission.ts";
+import { describeExcess, type QuotaExcess } from "../quotas/quota.core.ts";
 
 export interface Reply {
   readonly status: number;

@@ -4,20 +4,20 @@ import assert from "node:assert/strict";
 import { ok } from "@sampan/env";
 import { type RepositoryName, type Tag, tagVersionAheadMsMax } from "@sampan/oci/model";
 import { isSuperseded } from "@sampan/oci/remote";
-import { createTag } from "../content/tags/tag-creation.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { outboxRows } from "../../base/events/tables.ts";
+import { runTransaction } from "../../base/meta/outcome.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { deleteProject } from "../../projects/lifecycle/project-removal.store.ts";
+import { createImmutableRule } from "../immutability/immutable-tags.store.ts";
+import { createTag } from "../tags/tag-creation.ts";
 import {
   bucketTombstonesMax,
   listTombstones,
   putTombstones,
   readTagState,
   tombstoneKey,
-} from "../content/tags/tag-versions.ts";
-import type { ProjectName } from "../core/project-name.ts";
-import { outboxRows } from "../events/tables.ts";
-import { createImmutableRule } from "../features/immutability/immutable-tags.store.ts";
-import { deleteProject } from "../features/projects/project-removal.store.ts";
-import { runTransaction } from "../meta/outcome.ts";
-import { withSnapshot } from "../meta/snapshot.ts";
+} from "../tags/tag-versions.ts";
 import { errorCodes } from "./testing/http-client.ts";
 import {
   ociIndex,

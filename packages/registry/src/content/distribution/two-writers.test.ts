@@ -4,10 +4,10 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { computeDigest } from "@sampan/oci/model";
-import type { BlobLocation, BlobStore } from "../blobs/blobs.ts";
-import { overriding } from "../blobs/overriding.ts";
-import type { TestS3Server } from "../blobs/testing/s3-server.ts";
-import { resumeUpload, startS3World } from "../blobs/testing/s3-world.ts";
+import type { BlobLocation, BlobStore } from "../../base/blobs/blobs.ts";
+import { overriding } from "../../base/blobs/overriding.ts";
+import type { TestS3Server } from "../../base/blobs/testing/s3-server.ts";
+import { resumeUpload, startS3World } from "../../base/blobs/testing/s3-world.ts";
 import { RegistryWorld } from "./testing/registry-world.ts";
 
 const repository = "library/app";

@@ -1,9 +1,9 @@
 // The holds of running backups. While one exists, deleting a blob frees no space.
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
-import { text } from "../../meta/key-formats.ts";
-import { millisecondsOf } from "../../meta/snapshot.ts";
-import { json, table } from "../../meta/table.ts";
+import { text } from "../../base/meta/key-formats.ts";
+import { millisecondsOf } from "../../base/meta/snapshot.ts";
+import { json, table } from "../../base/meta/table.ts";
 
 export const holdsMax = 16;
 

@@ -8,10 +8,10 @@ import { openTestStore } from "@sampan/kv/client/testing";
 import { createMemoryEngine } from "@sampan/kv/engine/memory";
 import type { Reader, Store } from "@sampan/kv/txn";
 import { computeDigest } from "@sampan/oci/model";
-import { createMemoryBlobs } from "../../blobs/memory.ts";
-import { overriding } from "../../blobs/overriding.ts";
-import { repository, uploadBlobs } from "../../meta/testing/meta-world.ts";
-import { install } from "../system/installation.store.ts";
+import { createMemoryBlobs } from "../../base/blobs/memory.ts";
+import { overriding } from "../../base/blobs/overriding.ts";
+import { repository, uploadBlobs } from "../../base/meta/testing/meta-world.ts";
+import { install } from "../../operation/startup/installation.store.ts";
 import { createCollector, graceMsMin } from "./collect.job.ts";
 
 const storeMs = 2;

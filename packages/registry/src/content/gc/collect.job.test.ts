@@ -7,20 +7,11 @@ import { IoError, type Random } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
 import { type StrictRates, strictCalm, strictStorm } from "@sampan/kv/txn/strict";
 import { computeDigest, type Digest, pieceHashesBytes } from "@sampan/oci/model";
-import type { BlobLocation, BlobStore } from "../../blobs/blobs.ts";
-import { createMemoryBlobs } from "../../blobs/memory.ts";
-import { commitBlob, deleteBlob, findBlob, mountBlob } from "../../content/blobs/blob-links.ts";
-import { blobRecords } from "../../content/blobs/blob-records.ts";
-import { locationOwners } from "../../content/blobs/locations.ts";
-import { findPieceHashes, storePieceHashes } from "../../content/blobs/piece-hashes.ts";
-import { listWork, workQueue } from "../../content/gc/work-queue.ts";
-import { manifestContents, manifestOutlines } from "../../content/manifests/content-records.ts";
-import { deleteManifest } from "../../content/manifests/manifest-removal.ts";
-import { findManifest } from "../../content/manifests/manifests.ts";
-import { blobLinks, referenceRows } from "../../content/references.ts";
-import { setPaused } from "../../jobs/queues.ts";
-import { runLoops } from "../../meta/loop-runner.ts";
-import { brokenInvariants } from "../../meta/testing/invariants.ts";
+import type { BlobLocation, BlobStore } from "../../base/blobs/blobs.ts";
+import { createMemoryBlobs } from "../../base/blobs/memory.ts";
+import { setPaused } from "../../base/jobs/queues.ts";
+import { runLoops } from "../../base/meta/loop-runner.ts";
+import { brokenInvariants } from "../../base/meta/testing/invariants.ts";
 import {
   failure,
   isStored,
@@ -33,11 +24,20 @@ import {
   testImage,
   value,
   withMeta,
-} from "../../meta/testing/meta-world.ts";
-import { deleteRepository } from "../projects/repository-deletion.store.ts";
+} from "../../base/meta/testing/meta-world.ts";
+import { commitBlob, deleteBlob, findBlob, mountBlob } from "../blobs/blob-links.ts";
+import { blobRecords } from "../blobs/blob-records.ts";
+import { locationOwners } from "../blobs/locations.ts";
+import { findPieceHashes, storePieceHashes } from "../blobs/piece-hashes.ts";
+import { manifestContents, manifestOutlines } from "../manifests/content-records.ts";
+import { deleteManifest } from "../manifests/manifest-removal.ts";
+import { findManifest } from "../manifests/manifests.ts";
+import { blobLinks, referenceRows } from "../references.ts";
+import { deleteRepository } from "../repositories/repository-deletion.store.ts";
 import { type Collector, createCollector } from "./collect.job.ts";
 import { itemsTogetherMax } from "./collection-items.store.ts";
 import { condemnUnneeded } from "./mark-phase.store.ts";
+import { listWork, workQueue } from "./work-queue.ts";
 
 const repo = repository("library/app");
 const other = repository("library/other");

@@ -12,23 +12,16 @@ import { type Counter, type Env, errorMessage, trustedTime } from "@sampan/env";
 import { Mutex } from "@sampan/env/async";
 import type { Reader, Store } from "@sampan/kv/txn";
 import { transactionGoneMs } from "@sampan/kv/txn";
-import type { BlobStore } from "../../blobs/blobs.ts";
-import {
-  listWork,
-  listWorkKeys,
-  readWork,
-  type WorkRow,
-  workQueue,
-} from "../../content/gc/work-queue.ts";
-import { bottom, fullScanMs, raiseFloor } from "../../events/sequencing.core.ts";
-import { isPaused } from "../../jobs/queues.ts";
-import { Ages } from "../../meta/ages/ages.ts";
-import { type Loop, loop, type Next } from "../../meta/loop.ts";
-import { isUnreadable } from "../../meta/record-bytes.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import type { BlobStore } from "../../base/blobs/blobs.ts";
+import { bottom, fullScanMs, raiseFloor } from "../../base/events/sequencing.core.ts";
+import { isPaused } from "../../base/jobs/queues.ts";
+import { Ages } from "../../base/meta/ages/ages.ts";
+import { type Loop, loop, type Next } from "../../base/meta/loop.ts";
+import { isUnreadable } from "../../base/meta/record-bytes.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { isReadOnly } from "../../base/settings/system/configuration.store.ts";
 import { resumeDeletion } from "../artifacts/deletion/artifact-removal.store.ts";
 import { listPendingDeletions } from "../artifacts/deletion/pending-deletions.store.ts";
-import { isReadOnly } from "../configuration/configuration.store.ts";
 import { unlistedEntries } from "../trash/entries/records.store.ts";
 import { removeUnlistedEntries } from "../trash/entries/removal.store.ts";
 import { CollectionAgenda } from "./collection-agenda.core.ts";
@@ -36,6 +29,7 @@ import { itemsTogetherMax } from "./collection-items.store.ts";
 import { deleteCondemned } from "./delete-phase.store.ts";
 import { Disposal } from "./disposal.job.ts";
 import { condemnUnneeded } from "./mark-phase.store.ts";
+import { listWork, listWorkKeys, readWork, type WorkRow, workQueue } from "./work-queue.ts";
 
 export interface CollectorOptions {
   /** How long unreferenced content is retained; at least `graceMsMin`. */

@@ -4,16 +4,16 @@
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import type { BlobOf } from "../../content/blobs/blob-links.ts";
-import { type BlobRecord, blobRecords } from "../../content/blobs/blob-records.ts";
-import { type BlobUses, readBlobUses } from "../../content/blobs/blob-uses.ts";
-import { adoptBlobs } from "../../content/blobs/optional-blobs.ts";
-import { type WorkItem, type WorkRow, workQueue } from "../../content/gc/work-queue.ts";
-import { type ContentRecord, manifestContents } from "../../content/manifests/content-records.ts";
-import { type BlobLinkRecord, blobLinks, referenceRows } from "../../content/references.ts";
-import { getGroups } from "../../meta/groups.ts";
-import { unlessUnreadable } from "../../meta/record-bytes.ts";
-import { hasRows } from "../../meta/table-scans.ts";
+import { getGroups } from "../../base/meta/groups.ts";
+import { unlessUnreadable } from "../../base/meta/record-bytes.ts";
+import { hasRows } from "../../base/meta/table-scans.ts";
+import type { BlobOf } from "../blobs/blob-links.ts";
+import { type BlobRecord, blobRecords } from "../blobs/blob-records.ts";
+import { type BlobUses, readBlobUses } from "../blobs/blob-uses.ts";
+import { adoptBlobs } from "../blobs/optional-blobs.ts";
+import { type ContentRecord, manifestContents } from "../manifests/content-records.ts";
+import { type BlobLinkRecord, blobLinks, referenceRows } from "../references.ts";
+import { type WorkItem, type WorkRow, workQueue } from "./work-queue.ts";
 
 /**
  * Items per transaction. Each costs one or two reads, one scan and three writes, during which

@@ -1,9 +1,9 @@
 // Counts the items in the garbage collector's queues.
 
 import type { Reader } from "@sampan/kv/txn";
-import { blobRecords } from "../../content/blobs/blob-records.ts";
-import { readBlobUses } from "../../content/blobs/blob-uses.ts";
-import { type CollectionStage, listWork, type WorkRow } from "../../content/gc/work-queue.ts";
+import { blobRecords } from "../blobs/blob-records.ts";
+import { readBlobUses } from "../blobs/blob-uses.ts";
+import { type CollectionStage, listWork, type WorkRow } from "./work-queue.ts";
 
 export interface StageStatus {
   readonly links: number;

@@ -9,19 +9,18 @@ import type { Result } from "@sampan/env";
 import { assert, ok } from "@sampan/env";
 import type { Store, Timestamp, Transaction } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import type { BlobLocation } from "../../blobs/blobs.ts";
-import { type BlobOf, putLink } from "../../content/blobs/blob-links.ts";
-import { blobRecords } from "../../content/blobs/blob-records.ts";
-import { isBlobNeeded, isNamedBy } from "../../content/blobs/blob-uses.ts";
-import { findLocations, locationOwners } from "../../content/blobs/locations.ts";
-import { removePieceHashes } from "../../content/blobs/piece-hashes.ts";
-import type { WorkItem, WorkRow } from "../../content/gc/work-queue.ts";
-import { manifestContents, manifestOutlines } from "../../content/manifests/content-records.ts";
-import { blobLinks, referenceRows } from "../../content/references.ts";
-import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { live, type RecordState } from "../../meta/record-state.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import type { BlobLocation } from "../../base/blobs/blobs.ts";
+import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
+import { live, type RecordState } from "../../base/meta/record-state.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { type BlobOf, putLink } from "../blobs/blob-links.ts";
+import { blobRecords } from "../blobs/blob-records.ts";
+import { isBlobNeeded, isNamedBy } from "../blobs/blob-uses.ts";
+import { findLocations, locationOwners } from "../blobs/locations.ts";
+import { removePieceHashes } from "../blobs/piece-hashes.ts";
 import { layerRecords } from "../lazy-pull/layer-records.store.ts";
+import { manifestContents, manifestOutlines } from "../manifests/content-records.ts";
+import { blobLinks, referenceRows } from "../references.ts";
 import { decideDeletion } from "./collection.core.ts";
 import {
   adoptItems,
@@ -32,6 +31,7 @@ import {
   type TakenItem,
   takeItems,
 } from "./collection-items.store.ts";
+import type { WorkItem, WorkRow } from "./work-queue.ts";
 
 export interface Deleted {
   readonly links: number;

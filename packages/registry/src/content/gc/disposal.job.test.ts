@@ -4,7 +4,7 @@ import { deepEqual, equal, ok, rejects } from "node:assert/strict";
 import { test } from "node:test";
 import { IoError } from "@sampan/env";
 import { createSimulatedWorld } from "@sampan/env/simulated";
-import { type BlobLocation, deletedTogetherMax } from "../../blobs/blobs.ts";
+import { type BlobLocation, deletedTogetherMax } from "../../base/blobs/blobs.ts";
 import { Disposal, endMsMax, waitingMax } from "./disposal.job.ts";
 
 const locations = (count: number) =>

@@ -4,10 +4,10 @@
 import { type Clock, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { lastPushMs, putRepush } from "../../content/manifests/repeated-pushes.ts";
-import { Ages, isFuture } from "../../meta/ages/ages.ts";
-import { runTransaction } from "../../meta/outcome.ts";
-import { ignoreUnreadable } from "../../meta/record-bytes.ts";
+import { Ages, isFuture } from "../../base/meta/ages/ages.ts";
+import { runTransaction } from "../../base/meta/outcome.ts";
+import { ignoreUnreadable } from "../../base/meta/record-bytes.ts";
+import { lastPushMs, putRepush } from "../manifests/repeated-pushes.ts";
 
 interface UntaggedPage {
   readonly repository: RepositoryName;

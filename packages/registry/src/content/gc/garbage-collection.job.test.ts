@@ -3,17 +3,13 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { BlobStore } from "../../blobs/blobs.ts";
-import { createMemoryBlobs } from "../../blobs/memory.ts";
-import { commitBlob } from "../../content/blobs/blob-links.ts";
-import { putManifest } from "../../content/manifests/manifest-push.ts";
-import { deleteManifest, deleteTag } from "../../content/manifests/manifest-removal.ts";
-import { listManifests } from "../../content/manifests/manifests.ts";
-import { listTasks } from "../../jobs/executions.ts";
-import { readLog } from "../../jobs/runs.ts";
-import { type JobWorld, withJobs } from "../../jobs/testing/job-world.ts";
-import { runLoops } from "../../meta/loop-runner.ts";
-import { brokenInvariants } from "../../meta/testing/invariants.ts";
+import type { BlobStore } from "../../base/blobs/blobs.ts";
+import { createMemoryBlobs } from "../../base/blobs/memory.ts";
+import { listTasks } from "../../base/jobs/executions.ts";
+import { readLog } from "../../base/jobs/runs.ts";
+import { type JobWorld, withJobs } from "../../base/jobs/testing/job-world.ts";
+import { runLoops } from "../../base/meta/loop-runner.ts";
+import { brokenInvariants } from "../../base/meta/testing/invariants.ts";
 import {
   isStored,
   overlapped,
@@ -24,8 +20,12 @@ import {
   testImage,
   testIndex,
   value,
-} from "../../meta/testing/meta-world.ts";
-import { changeConfiguration } from "../configuration/configuration.store.ts";
+} from "../../base/meta/testing/meta-world.ts";
+import { changeConfiguration } from "../../base/settings/system/configuration.store.ts";
+import { commitBlob } from "../blobs/blob-links.ts";
+import { putManifest } from "../manifests/manifest-push.ts";
+import { deleteManifest, deleteTag } from "../manifests/manifest-removal.ts";
+import { listManifests } from "../manifests/manifests.ts";
 import { createCollector } from "./collect.job.ts";
 import { createGarbageCollection } from "./garbage-collection.job.ts";
 import { deleteUntagged } from "./untagged.ts";

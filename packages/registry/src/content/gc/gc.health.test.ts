@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { bindChecks, runChecks } from "@sampan/env/health";
-import { createMemoryBlobs } from "../../blobs/memory.ts";
-import { setPaused } from "../../jobs/queues.ts";
-import { setHold } from "../../meta/testing/holds.ts";
+import { createMemoryBlobs } from "../../base/blobs/memory.ts";
+import { setPaused } from "../../base/jobs/queues.ts";
+import { setHold } from "../../base/meta/testing/holds.ts";
 import {
   type MetaWorld,
   nowMs,
@@ -12,10 +12,10 @@ import {
   testImage,
   value,
   withMeta,
-} from "../../meta/testing/meta-world.ts";
-import { createHold, deleteHold, renewHold } from "../backup/holds.store.ts";
-import { changeConfiguration } from "../configuration/configuration.store.ts";
-import { settleLoss } from "../lost-commits/decision.ts";
+} from "../../base/meta/testing/meta-world.ts";
+import { changeConfiguration } from "../../base/settings/system/configuration.store.ts";
+import { createHold, deleteHold, renewHold } from "../../recovery/backup/holds.store.ts";
+import { settleLoss } from "../../recovery/lost-commits/decision.ts";
 import { trashUnprotected } from "../trash/space/min-age.health.ts";
 import { createCollector, garbageCollection } from "./collect.job.ts";
 import { gcChecks } from "./gc.health.ts";

@@ -2,13 +2,13 @@
 
 import { type HealthCheck, type Problem, roughDuration } from "@sampan/env/health";
 import type { Reader, Store } from "@sampan/kv/txn";
-import { listHolds } from "../../content/gc/backup-holds.ts";
-import { listWork } from "../../content/gc/work-queue.ts";
-import { isPaused } from "../../jobs/queues.ts";
-import { readReasonToWait, readReleasedMs } from "../../meta/hold.ts";
-import { millisecondsOf, withSnapshot } from "../../meta/snapshot.ts";
-import { readConfiguration } from "../configuration/configuration.store.ts";
+import { isPaused } from "../../base/jobs/queues.ts";
+import { readReasonToWait, readReleasedMs } from "../../base/meta/hold.ts";
+import { millisecondsOf, withSnapshot } from "../../base/meta/snapshot.ts";
+import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
+import { listHolds } from "./backup-holds.ts";
 import { garbageCollection } from "./collect.job.ts";
+import { listWork } from "./work-queue.ts";
 
 const holdMsMax = 24 * 3_600_000;
 const overdueMsMax = 6 * 3_600_000;

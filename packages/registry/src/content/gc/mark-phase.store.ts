@@ -5,21 +5,14 @@ import type { Result } from "@sampan/env";
 import { assert, ok } from "@sampan/env";
 import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { type BlobOf, isNamed, putLink } from "../../content/blobs/blob-links.ts";
-import { type BlobRecord, blobRecords } from "../../content/blobs/blob-records.ts";
-import { isBlobNeeded, isNamedBy } from "../../content/blobs/blob-uses.ts";
-import {
-  addWork,
-  type LinkItem,
-  readWork,
-  type WorkItem,
-  type WorkRow,
-} from "../../content/gc/work-queue.ts";
-import { type ContentRecord, manifestContents } from "../../content/manifests/content-records.ts";
-import { type BlobLinkRecord, blobLinks } from "../../content/references.ts";
-import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import type { RecordState } from "../../meta/record-state.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
+import type { RecordState } from "../../base/meta/record-state.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { type BlobOf, isNamed, putLink } from "../blobs/blob-links.ts";
+import { type BlobRecord, blobRecords } from "../blobs/blob-records.ts";
+import { isBlobNeeded, isNamedBy } from "../blobs/blob-uses.ts";
+import { type ContentRecord, manifestContents } from "../manifests/content-records.ts";
+import { type BlobLinkRecord, blobLinks } from "../references.ts";
 import { shouldCondemn } from "./collection.core.ts";
 import {
   adoptItems,
@@ -31,6 +24,7 @@ import {
   type TakenItem,
   takeItems,
 } from "./collection-items.store.ts";
+import { addWork, type LinkItem, readWork, type WorkItem, type WorkRow } from "./work-queue.ts";
 
 /**
  * Processes rows of the stages `freed` and `linked`: condemns the unreferenced items and queues

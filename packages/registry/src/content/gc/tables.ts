@@ -2,11 +2,23 @@
 
 import type { Key, Timestamp } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import type { Cause } from "../../core/cause.ts";
-import { byManifest, digest, fields, project, repository, u8 } from "../../meta/key-formats.ts";
-import { decodeJson, encodeJson, RecordReader, RecordWriter } from "../../meta/record-bytes.ts";
-import { empty, json, table } from "../../meta/table.ts";
-import { varint } from "../../meta/value-formats.ts";
+import type { Cause } from "../../base/core/cause.ts";
+import {
+  byManifest,
+  digest,
+  fields,
+  project,
+  repository,
+  u8,
+} from "../../base/meta/key-formats.ts";
+import {
+  decodeJson,
+  encodeJson,
+  RecordReader,
+  RecordWriter,
+} from "../../base/meta/record-bytes.ts";
+import { empty, json, table } from "../../base/meta/table.ts";
+import { varint } from "../../base/meta/value-formats.ts";
 
 /** The manifest lists an optional blob that it does not hold yet (optional-blobs.ts). */
 export const awaitedBlobs = table({
@@ -123,7 +135,7 @@ export function childBucketKey(repository: RepositoryName, child: Digest): Key {
   return childBuckets.key({ repository, bucket: Number.parseInt(child.slice(-2), 16) });
 }
 
-/** The manifests that migrations/format/optional-blobs.store.ts has yet to migrate. */
+/** The manifests that operation/migrations/format/optional-blobs.store.ts has yet to migrate. */
 export const migrationQueue = table({
   prefix: ["gc", 7],
   key: byManifest,

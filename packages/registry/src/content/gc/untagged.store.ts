@@ -4,16 +4,16 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { blobRecords } from "../../content/blobs/blob-records.ts";
-import { heldBlobs } from "../../content/blobs/manifest-blobs.ts";
-import { manifestOutlines } from "../../content/manifests/content-records.ts";
-import { copyOrigins } from "../../content/manifests/lazy-copies.ts";
-import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
-import { manifestLinks } from "../../content/manifests/manifest-records.ts";
-import { lastPushMs } from "../../content/manifests/repeated-pushes.ts";
-import { referenceRows } from "../../content/references.ts";
-import { manifestTags } from "../../content/tags/tag-times.ts";
-import { hasRows } from "../../meta/table-scans.ts";
+import { hasRows } from "../../base/meta/table-scans.ts";
+import { blobRecords } from "../blobs/blob-records.ts";
+import { heldBlobs } from "../blobs/manifest-blobs.ts";
+import { manifestOutlines } from "../manifests/content-records.ts";
+import { copyOrigins } from "../manifests/lazy-copies.ts";
+import type { ManifestOf } from "../manifests/manifest-records.ts";
+import { manifestLinks } from "../manifests/manifest-records.ts";
+import { lastPushMs } from "../manifests/repeated-pushes.ts";
+import { referenceRows } from "../references.ts";
+import { manifestTags } from "../tags/tag-times.ts";
 
 /** A set of manifests, keyed by `manifestName`. */
 export type ManifestSet = Pick<ReadonlySet<string>, "has">;

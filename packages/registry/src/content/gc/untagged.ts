@@ -4,21 +4,21 @@
 import { type Env, errorMessage } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
-import { listManifests } from "../../content/manifests/manifests.ts";
-import type { RepositoryCursor } from "../../content/repositories/repositories.ts";
-import { listRepositoryNames } from "../../content/repositories/repositories.ts";
-import type { Cause } from "../../core/cause.ts";
-import { FinalJobError } from "../../jobs/job-kind.ts";
-import { Ages, isFuture, readAge } from "../../meta/ages/ages.ts";
-import { ignoreUnreadable, isUnreadable } from "../../meta/record-bytes.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import type { Cause } from "../../base/core/cause.ts";
+import { FinalJobError } from "../../base/jobs/job-kind.ts";
+import { Ages, isFuture, readAge } from "../../base/meta/ages/ages.ts";
+import { ignoreUnreadable, isUnreadable } from "../../base/meta/record-bytes.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { isReadOnly } from "../../base/settings/system/configuration.store.ts";
 import { deleteArtifact, immutableIn } from "../artifacts/deletion/artifact-removal.store.ts";
 import { planDeletion } from "../artifacts/deletion/dependants.store.ts";
-import { isReadOnly } from "../configuration/configuration.store.ts";
 import { readImmutableTags } from "../immutability/immutable-tags.store.ts";
+import type { ManifestOf } from "../manifests/manifest-records.ts";
+import { listManifests } from "../manifests/manifests.ts";
+import type { RepositoryCursor } from "../repositories/repositories.ts";
+import { listRepositoryNames } from "../repositories/repositories.ts";
 import { hasTrash } from "../trash/entries/capture.store.ts";
-import { readSparedUntil, sparedMs } from "../trash/restore/restored.store.ts";
+import { readSparedUntil, sparedMs } from "../trash/restored.store.ts";
 import { restampPushes } from "./future-pushes.store.ts";
 import {
   isManifestNeeded,

@@ -3,15 +3,15 @@
 import { type Env, ok } from "@sampan/env";
 import type { Key, Reader, Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import type { BlobStore } from "../../blobs/blobs.ts";
-import { isBlobNeeded } from "../../content/blobs/blob-uses.ts";
-import { addWork, listWork, type WorkItem, type WorkRow } from "../../content/gc/work-queue.ts";
-import { listUploadsOlder, type UploadPage } from "../../content/uploads/uploads.ts";
-import { cutoffMs, readAge } from "../../meta/ages/ages.ts";
-import { runTransaction } from "../../meta/outcome.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import type { Reclaimable } from "../storage/reclaimable.ts";
+import type { BlobStore } from "../../base/blobs/blobs.ts";
+import { cutoffMs, readAge } from "../../base/meta/ages/ages.ts";
+import { runTransaction } from "../../base/meta/outcome.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { isBlobNeeded } from "../blobs/blob-uses.ts";
+import type { Reclaimable } from "../damage/reclaimable.ts";
+import { listUploadsOlder, type UploadPage } from "../uploads/uploads.ts";
 import { findItems, linkName } from "./collection-items.store.ts";
+import { addWork, listWork, type WorkItem, type WorkRow } from "./work-queue.ts";
 
 /** A blob that was uploaded within this time may belong to a push whose manifest is still to come. */
 const pushMsMax = 60 * 60_000;

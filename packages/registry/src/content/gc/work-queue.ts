@@ -9,11 +9,11 @@
 
 import type { Entry, Range, Reader, ScanOptions, Timestamp, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import type { CollectableKind } from "../../features/gc/collection.core.ts";
-import { fields, oneOf, u64 } from "../../meta/key-formats.ts";
-import { keyAfter } from "../../meta/keys.ts";
-import { RecordReader, RecordWriter, readable } from "../../meta/record-bytes.ts";
-import { table } from "../../meta/table.ts";
+import { fields, oneOf, u64 } from "../../base/meta/key-formats.ts";
+import { keyAfter } from "../../base/meta/keys.ts";
+import { RecordReader, RecordWriter, readable } from "../../base/meta/record-bytes.ts";
+import { table } from "../../base/meta/table.ts";
+import type { CollectableKind } from "./collection.core.ts";
 
 const workVersion = 1;
 

@@ -3,10 +3,8 @@
 
 import assert from "node:assert/strict";
 import test from "node:test";
-import { deleteManifest, deleteTag } from "../../content/manifests/manifest-removal.ts";
-import { createTag } from "../../content/tags/tag-creation.ts";
-import type { ProjectName } from "../../core/project-name.ts";
-import { brokenInvariants } from "../../meta/testing/invariants.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { brokenInvariants } from "../../base/meta/testing/invariants.ts";
 import {
   failure,
   type MetaWorld,
@@ -21,10 +19,12 @@ import {
   uploadBlobs,
   value,
   withMeta,
-} from "../../meta/testing/meta-world.ts";
-import { createProject } from "../projects/project-creation.store.ts";
-import { deleteProject } from "../projects/project-removal.store.ts";
-import { deleteRepository } from "../projects/repository-deletion.store.ts";
+} from "../../base/meta/testing/meta-world.ts";
+import { createProject } from "../../projects/lifecycle/project-creation.store.ts";
+import { deleteProject } from "../../projects/lifecycle/project-removal.store.ts";
+import { deleteManifest, deleteTag } from "../manifests/manifest-removal.ts";
+import { deleteRepository } from "../repositories/repository-deletion.store.ts";
+import { createTag } from "../tags/tag-creation.ts";
 import {
   createImmutableRule,
   deleteImmutableRule,

@@ -1,9 +1,9 @@
 // Creating and deleting tags over HTTP, and their protection by immutability rules.
 
 import assert from "node:assert/strict";
-import type { Api } from "../../management/testing/api-world.ts";
-import { check, codeOf } from "../../management/testing/api-world.ts";
-import { pushImage, repository, testImage } from "../../meta/testing/meta-world.ts";
+import type { Api } from "../../access/api/testing/api-world.ts";
+import { check, codeOf } from "../../access/api/testing/api-world.ts";
+import { pushImage, repository, testImage } from "../../base/meta/testing/meta-world.ts";
 
 const project = "/api/v2.0/projects/library";
 const rules = `${project}/immutabletagrules`;

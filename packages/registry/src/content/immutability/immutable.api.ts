@@ -2,20 +2,20 @@
 
 import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
-import { actorOf } from "../../auth/auth.ts";
-import { findRuleProblem, hasSameSelectors } from "../../content/tags/rule-matches.ts";
-import type { Selector } from "../../core/doublestar.ts";
-import { viaRoute } from "../../management/audit-state.ts";
-import { commitFailed, failed } from "../../management/failure.ts";
-import { pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
-import type { ApiReply, ApiRequest, Audit, Context } from "../../management/route.ts";
-import { projectIn, projectParams, read, reply, route } from "../../management/route.ts";
-import type { CommitFailure } from "../../meta/outcome.ts";
-import { pathParams } from "../../schema/api.ts";
-import type { ApiImmutableRule, ApiSelector } from "../../schema/index.ts";
-import { arrayOf, immutableRuleSchema } from "../../schema/index.ts";
-import { storesNothing } from "../routing/virtual.core.ts";
-import type { ImmutableRule } from "../system-policy/rules.core.ts";
+import { viaRoute } from "../../access/api/audit-state.ts";
+import { commitFailed, failed } from "../../access/api/failure.ts";
+import { pagedReply, pageOf, pageQuery } from "../../access/api/paging.ts";
+import type { ApiReply, ApiRequest, Audit, Context } from "../../access/api/route.ts";
+import { projectIn, projectParams, read, reply, route } from "../../access/api/route.ts";
+import { actorOf } from "../../access/auth/auth.ts";
+import type { Selector } from "../../base/core/doublestar.ts";
+import type { CommitFailure } from "../../base/meta/outcome.ts";
+import { pathParams } from "../../base/schema/api.ts";
+import type { ApiImmutableRule, ApiSelector } from "../../base/schema/index.ts";
+import { arrayOf, immutableRuleSchema } from "../../base/schema/index.ts";
+import type { ImmutableRule } from "../../base/settings/policies/rules.core.ts";
+import { storesNothing } from "../../base/settings/projects/virtual.core.ts";
+import { findRuleProblem, hasSameSelectors } from "../tags/rule-matches.ts";
 import { immutableRulesMax, selectorsOf } from "./immutability.core.ts";
 import type { ImmutableRuleFailure } from "./immutable-tags.store.ts";
 import {

@@ -1,10 +1,10 @@
 // Tells the journal about a change that causes no event. The writer deletes the notes that it has read.
 
 import type { Transaction } from "@sampan/kv/txn";
-import { type Ending, type Subject, subjectKey } from "../../content/journal/subjects.core.ts";
-import type { ProjectName } from "../../core/project-name.ts";
-import { fields, text, u64 } from "../../meta/key-formats.ts";
-import { json, table } from "../../meta/table.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { fields, text, u64 } from "../../base/meta/key-formats.ts";
+import { json, table } from "../../base/meta/table.ts";
+import { type Ending, type Subject, subjectKey } from "./subjects.core.ts";
 
 /** A note about a blob also covers the manifests with its digest, in all repositories. */
 export function noteForJournal(transaction: Transaction, note: Note): void {

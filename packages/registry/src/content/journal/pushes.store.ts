@@ -1,11 +1,11 @@
 // Keeps a lost purge from being repeated on an image that has been pushed again.
 
 import type { Transaction } from "@sampan/kv/txn";
-import { comparisons, hasPurgesLeft, lostPurges } from "../../content/journal/lost-purges.store.ts";
-import { manifestOutlines } from "../../content/manifests/content-records.ts";
-import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
-import type { WithOrigin } from "../../content/manifests/push-origin.ts";
-import { readable } from "../../meta/record-bytes.ts";
+import { readable } from "../../base/meta/record-bytes.ts";
+import { manifestOutlines } from "../manifests/content-records.ts";
+import type { ManifestOf } from "../manifests/manifest-records.ts";
+import type { WithOrigin } from "../manifests/push-origin.ts";
+import { comparisons, hasPurgesLeft, lostPurges } from "./lost-purges.store.ts";
 
 /**
  * Runs in the transaction of a push, which has read the record of the `comparison`. Returns true if the push

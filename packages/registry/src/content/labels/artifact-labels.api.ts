@@ -1,12 +1,12 @@
 // The routes that add a label to an artifact and remove it.
 
-import { actorOf } from "../../auth/auth.ts";
-import { commitFailed, failed } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
-import { read, reply, route } from "../../management/route.ts";
-import type { CommitFailure } from "../../meta/outcome.ts";
-import { pathParams } from "../../schema/api.ts";
-import { labelRequestSchema } from "../../schema/index.ts";
+import { commitFailed, failed } from "../../access/api/failure.ts";
+import type { ApiReply, ApiRequest, Context } from "../../access/api/route.ts";
+import { read, reply, route } from "../../access/api/route.ts";
+import { actorOf } from "../../access/auth/auth.ts";
+import type { CommitFailure } from "../../base/meta/outcome.ts";
+import { pathParams } from "../../base/schema/api.ts";
+import { labelRequestSchema } from "../../base/schema/index.ts";
 import type { ArtifactParams } from "../artifacts/path-params.api.ts";
 import { artifactAt, artifactParams, artifactPath } from "../artifacts/path-params.api.ts";
 import type { ArtifactLabelFailure } from "./artifact-labels.store.ts";

@@ -1,7 +1,7 @@
 // Labels, and their assignment to artifacts.
 
-import type { Feature } from "../../management/feature.ts";
-import { withDeps } from "../../management/route.ts";
+import type { Feature } from "../../access/api/feature.ts";
+import { withDeps } from "../../access/api/route.ts";
 import { artifactLabelRoutes } from "./artifact-labels.api.ts";
 import { type LabelDeps, labelRoutes } from "./labels.api.ts";
 

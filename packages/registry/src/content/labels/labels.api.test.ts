@@ -1,8 +1,8 @@
 // Labels and their permissions over HTTP.
 
 import assert from "node:assert/strict";
-import { check, codeOf } from "../../management/testing/api-world.ts";
-import { pushImage, repository, testImage } from "../../meta/testing/meta-world.ts";
+import { check, codeOf } from "../../access/api/testing/api-world.ts";
+import { pushImage, repository, testImage } from "../../base/meta/testing/meta-world.ts";
 
 const labels = "/api/v2.0/labels";
 

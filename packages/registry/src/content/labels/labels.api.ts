@@ -5,26 +5,26 @@ import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
-import { actorOf } from "../../auth/auth.ts";
-import type { Action } from "../../core/permission.ts";
-import { viaRoute } from "../../management/audit-state.ts";
-import { authorize } from "../../management/authorization.ts";
-import { commitFailed, failed, unauthorized } from "../../management/failure.ts";
+import { viaRoute } from "../../access/api/audit-state.ts";
+import { authorize } from "../../access/api/authorization.ts";
+import { commitFailed, failed, unauthorized } from "../../access/api/failure.ts";
 import {
   comparatorOf,
   containsIgnoringCase,
   matches,
   parseFilter,
-} from "../../management/filter.ts";
-import { pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
-import type { ApiReply, ApiRequest, Audit, Context, ListReply } from "../../management/route.ts";
-import { read, reply, route } from "../../management/route.ts";
-import { isoTime } from "../../management/time.ts";
-import type { CommitFailure } from "../../meta/outcome.ts";
-import { pathParams } from "../../schema/api.ts";
-import type { ApiLabel, ApiLabelRequest } from "../../schema/index.ts";
-import { arrayOf, labelRequestSchema, labelSchema } from "../../schema/index.ts";
-import type { Project } from "../projects/projects.store.ts";
+} from "../../access/api/filter.ts";
+import { pagedReply, pageOf, pageQuery } from "../../access/api/paging.ts";
+import type { ApiReply, ApiRequest, Audit, Context, ListReply } from "../../access/api/route.ts";
+import { read, reply, route } from "../../access/api/route.ts";
+import { actorOf } from "../../access/auth/auth.ts";
+import type { Action } from "../../base/core/permission.ts";
+import type { CommitFailure } from "../../base/meta/outcome.ts";
+import { pathParams } from "../../base/schema/api.ts";
+import type { ApiLabel, ApiLabelRequest } from "../../base/schema/index.ts";
+import { arrayOf, labelRequestSchema, labelSchema } from "../../base/schema/index.ts";
+import { isoTime } from "../../base/schema/time.ts";
+import type { Project } from "../../base/settings/projects/projects.store.ts";
 import type { Label, LabelFields, LabelProject } from "./labels.store.ts";
 import {
   changeLabel,

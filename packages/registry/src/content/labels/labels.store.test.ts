@@ -2,9 +2,8 @@
 
 import assert from "node:assert/strict";
 import test from "node:test";
-import { deleteManifest } from "../../content/manifests/manifest-removal.ts";
-import type { ProjectName } from "../../core/project-name.ts";
-import { brokenInvariants } from "../../meta/testing/invariants.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { brokenInvariants } from "../../base/meta/testing/invariants.ts";
 import {
   failure,
   type MetaWorld,
@@ -17,9 +16,10 @@ import {
   undeterminedOnce,
   value,
   withMeta,
-} from "../../meta/testing/meta-world.ts";
-import { createProject } from "../projects/project-creation.store.ts";
-import { deleteProject } from "../projects/project-removal.store.ts";
+} from "../../base/meta/testing/meta-world.ts";
+import { createProject } from "../../projects/lifecycle/project-creation.store.ts";
+import { deleteProject } from "../../projects/lifecycle/project-removal.store.ts";
+import { deleteManifest } from "../manifests/manifest-removal.ts";
 import {
   addArtifactLabel,
   labelsOfArtifacts,

@@ -6,15 +6,15 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
-import type { Actor } from "../../events/actor.ts";
-import { createOutbox } from "../../events/outbox.ts";
-import { type Attempt, type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { readable } from "../../meta/record-bytes.ts";
-import { isSequenceNumber, lineUpForNumber } from "../../meta/settings.ts";
-import { idSequences, takeId } from "../imported-ids/ids.store.ts";
+import type { Actor } from "../../base/events/actor.ts";
+import { createOutbox } from "../../base/events/outbox.ts";
+import { idSequences, takeId } from "../../base/meta/imported-ids.store.ts";
+import { type Attempt, type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
+import { readable } from "../../base/meta/record-bytes.ts";
+import { isSequenceNumber, lineUpForNumber } from "../../base/meta/settings.ts";
+import { findProject } from "../../base/settings/projects/projects.store.ts";
+import { projectRecords } from "../../base/settings/projects/tables.store.ts";
 import { noteLabelForJournal } from "../journal/notes.store.ts";
-import { findProject } from "../projects/projects.store.ts";
-import { projectRecords } from "../projects/tables.store.ts";
 import {
   deleteAssignment,
   type Label,

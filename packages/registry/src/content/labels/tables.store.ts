@@ -1,12 +1,12 @@
 // The records of labels. An assignment has two rows, one under the manifest and one under the label.
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
-import type { ProjectName } from "../../core/project-name.ts";
-import { digest, fields, repository, text, u32 } from "../../meta/key-formats.ts";
-import { keyAfter } from "../../meta/keys.ts";
-import { empty, json, type Owners, type Table, table } from "../../meta/table.ts";
-import { findRow } from "../../meta/table-scans.ts";
-import { projectIds } from "../projects/tables.store.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { digest, fields, repository, text, u32 } from "../../base/meta/key-formats.ts";
+import { keyAfter } from "../../base/meta/keys.ts";
+import { empty, json, type Owners, type Table, table } from "../../base/meta/table.ts";
+import { findRow } from "../../base/meta/table-scans.ts";
+import { projectIds } from "../../base/settings/projects/tables.store.ts";
 
 export interface Label {
   readonly id: number;

@@ -6,23 +6,23 @@ import { IoError, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import { computeDigest, type Digest, parseManifest, type RepositoryName } from "@sampan/oci/model";
 import { buildImage, buildIndex, content } from "@sampan/oci/testing";
-import { createMemoryBlobs } from "../../blobs/memory.ts";
-import { findBlob } from "../../content/blobs/blob-links.ts";
-import { findManifest } from "../../content/manifests/manifests.ts";
-import { uploadRecords } from "../../content/uploads/uploads.ts";
-import { createJobWorker } from "../../jobs/worker.ts";
-import { runLoops } from "../../meta/loop-runner.ts";
-import { runTransaction } from "../../meta/outcome.ts";
-import { entriesOf } from "../../meta/testing/invariants.ts";
+import { createMemoryBlobs } from "../../base/blobs/memory.ts";
+import { createJobWorker } from "../../base/jobs/worker.ts";
+import { runLoops } from "../../base/meta/loop-runner.ts";
+import { runTransaction } from "../../base/meta/outcome.ts";
+import { entriesOf } from "../../base/meta/testing/invariants.ts";
 import {
   type MetaWorld,
   nowMs,
   repository,
   value,
   withMeta,
-} from "../../meta/testing/meta-world.ts";
+} from "../../base/meta/testing/meta-world.ts";
+import { changeConfiguration } from "../../base/settings/system/configuration.store.ts";
 import { deleteArtifact } from "../artifacts/deletion/artifact-removal.store.ts";
-import { changeConfiguration } from "../configuration/configuration.store.ts";
+import { findBlob } from "../blobs/blob-links.ts";
+import { findManifest } from "../manifests/manifests.ts";
+import { uploadRecords } from "../uploads/uploads.ts";
 import { createConversionJobs } from "./conversion.job.ts";
 import { whyNoCopy } from "./explanations.ts";
 import { removeCopy } from "./removal.ts";

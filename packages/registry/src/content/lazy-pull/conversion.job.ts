@@ -5,12 +5,12 @@
 import { AssertionError, type Env, errorMessage } from "@sampan/env";
 import { unlessAborted } from "@sampan/env/async";
 import { type Digest, type RepositoryName, requiredBlobs } from "@sampan/oci/model";
-import { deleteBlob } from "../../content/blobs/blob-links.ts";
-import { putManifest } from "../../content/manifests/manifest-push.ts";
-import { FinalJobError, type JobKind, JobPostponed } from "../../jobs/job-kind.ts";
-import { jobExecutions, jobLeases, jobTasks } from "../../jobs/records.store.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { isReadOnly } from "../configuration/configuration.store.ts";
+import { FinalJobError, type JobKind, JobPostponed } from "../../base/jobs/job-kind.ts";
+import { jobExecutions, jobLeases, jobTasks } from "../../base/jobs/records.store.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { isReadOnly } from "../../base/settings/system/configuration.store.ts";
+import { deleteBlob } from "../blobs/blob-links.ts";
+import { putManifest } from "../manifests/manifest-push.ts";
 import { type ConversionRecord, conversionRecords } from "./conversions.store.ts";
 import { type Build, buildCopy, type NewCopy } from "./copies.ts";
 import { createLayerProvider, type ProvideLayer } from "./layers.ts";

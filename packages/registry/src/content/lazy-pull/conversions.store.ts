@@ -1,8 +1,8 @@
 // The request to convert a manifest. It exists from the request until the copy is attached, or as long as
 // the original if it has something to report. Its state is that of its task, which it outlives.
 
-import { byManifest } from "../../meta/key-formats.ts";
-import { json, table } from "../../meta/table.ts";
+import { byManifest } from "../../base/meta/key-formats.ts";
+import { json, table } from "../../base/meta/table.ts";
 
 export interface ConversionRecord {
   readonly task: number;

@@ -17,17 +17,13 @@ import {
   isManifestMediaType,
   parseManifest,
 } from "@sampan/oci/model";
-import { readBlobBody } from "../../blobs/whole-body.ts";
-import { findBlob } from "../../content/blobs/blob-links.ts";
-import { findCopy, findOrigin } from "../../content/manifests/lazy-copies.ts";
-import {
-  findManifest,
-  manifestInlineBytesMax,
-  statManifest,
-} from "../../content/manifests/manifests.ts";
-import { FinalJobError } from "../../jobs/job-kind.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { reportSuspect } from "../storage/verification.ts";
+import { readBlobBody } from "../../base/blobs/whole-body.ts";
+import { FinalJobError } from "../../base/jobs/job-kind.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { findBlob } from "../blobs/blob-links.ts";
+import { reportSuspect } from "../damage/verification.ts";
+import { findCopy, findOrigin } from "../manifests/lazy-copies.ts";
+import { findManifest, manifestInlineBytesMax, statManifest } from "../manifests/manifests.ts";
 import type { ProvideLayer } from "./layers.ts";
 import { originalAnnotation } from "./lazy-pull.core.ts";
 import { checkRun, type Run, storeBlob } from "./run.ts";

@@ -2,13 +2,13 @@
 
 import type { Reader, Store } from "@sampan/kv/txn";
 import { parseTag, type RepositoryName, type Tag } from "@sampan/oci/model";
-import { projectHasCopies } from "../../content/manifests/lazy-copies.ts";
-import { tagRecords } from "../../content/manifests/manifest-records.ts";
-import { baseTagOf, resolveLazyTag } from "../../content/tags/lazy-tags.ts";
-import { projectOf } from "../../core/project-name.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { projectSetting } from "../../schema/project-settings.ts";
-import { findProject } from "../projects/projects.store.ts";
+import { projectOf } from "../../base/core/project-name.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { projectSetting } from "../../base/schema/project-settings.ts";
+import { findProject } from "../../base/settings/projects/projects.store.ts";
+import { projectHasCopies } from "../manifests/lazy-copies.ts";
+import { tagRecords } from "../manifests/manifest-records.ts";
+import { baseTagOf, resolveLazyTag } from "../tags/lazy-tags.ts";
 import { whyNoCopiesIn } from "./lazy-pull.core.ts";
 import { lazyPullStates } from "./status.ts";
 

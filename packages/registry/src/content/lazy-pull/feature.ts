@@ -2,10 +2,10 @@
 
 import type { Env } from "@sampan/env";
 import { bindChecks } from "@sampan/env/health";
-import { expireLeases } from "../../content/blobs/layer-leases.ts";
-import type { ContentFeature } from "../../content/feature.ts";
-import { dailySweep, loop } from "../../meta/loop.ts";
-import { isReadOnly } from "../configuration/configuration.store.ts";
+import { dailySweep, loop } from "../../base/meta/loop.ts";
+import { isReadOnly } from "../../base/settings/system/configuration.store.ts";
+import { expireLeases } from "../blobs/layer-leases.ts";
+import type { ContentFeature } from "../content-feature.ts";
 import { createConversionJobs } from "./conversion.job.ts";
 import { lazyPullRoutes } from "./lazy-pull.api.ts";
 import { convertOnPush } from "./on-push.ts";

@@ -9,32 +9,35 @@ import { pulledAgoHeader } from "@sampan/oci/model";
 import { buildImage, buildIndex, type Content } from "@sampan/oci/testing";
 import { npmLayer } from "@sampan/scanner/testing";
 import { buildCosignSignature, createTestKey } from "@sampan/trust/testing";
-import { revalidateMs } from "../../auth/verification/credential-cache.ts";
-import { listManifests } from "../../content/manifests/manifests.ts";
-import { resolveLazyTag } from "../../content/tags/lazy-tags.ts";
-import { app } from "../../management/testing/content.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { testImage, testIndex, value, withMeta } from "../../meta/testing/meta-world.ts";
-import { deleteUntagged, estimateUntagged } from "../gc/untagged.ts";
-import { putPullTime } from "../pulls/pulls.store.ts";
-import { setQuota } from "../quotas/quotas.store.ts";
-import { quotaRecords } from "../quotas/tables.store.ts";
+import { app } from "../../access/api/testing/content.ts";
+import { revalidateMs } from "../../access/auth/verification/credential-cache.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { testImage, testIndex, value, withMeta } from "../../base/meta/testing/meta-world.ts";
 import {
   library,
   pushAt,
   ruleOf,
   runPolicy,
   setPolicy,
-} from "../retention/testing/retention-world.ts";
-import { waitFor } from "../scanning/testing/scan-world.ts";
+} from "../../delivery/retention/testing/retention-world.ts";
 import {
   type BinApi,
   checkApi,
   entriesIn,
   immutableRule,
   pushSigned,
-} from "../trash/testing/restore-world.ts";
-import { type GateWorld, gateTest } from "../vulnerability-policy/testing/gate-world.ts";
+} from "../../projects/undo/testing/restore-world.ts";
+import { waitFor } from "../../security/scanning/testing/scan-world.ts";
+import {
+  type GateWorld,
+  gateTest,
+} from "../../security/vulnerability-policy/testing/gate-world.ts";
+import { deleteUntagged, estimateUntagged } from "../gc/untagged.ts";
+import { listManifests } from "../manifests/manifests.ts";
+import { putPullTime } from "../pulls/pulls.store.ts";
+import { setQuota } from "../quotas/quotas.store.ts";
+import { quotaRecords } from "../quotas/tables.store.ts";
+import { resolveLazyTag } from "../tags/lazy-tags.ts";
 import { removeCopy } from "./removal.ts";
 import { attachCopy } from "./testing/attach-copy.ts";
 import { listUnusedCopies } from "./unused-copies.ts";

@@ -3,13 +3,13 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import type { BlobOf, FoundBlob } from "../../content/blobs/blob-links.ts";
-import { type LayerLease, layerLeases } from "../../content/blobs/layer-leases.ts";
-import { locateBlobs } from "../../content/manifests/batch-lookups.ts";
-import { referenceRows, referencesFrom } from "../../content/references.ts";
-import { projectOf } from "../../core/project-name.ts";
-import { oneSnapshot } from "../../meta/snapshot.ts";
-import { findProject } from "../projects/projects.store.ts";
+import { projectOf } from "../../base/core/project-name.ts";
+import { oneSnapshot } from "../../base/meta/snapshot.ts";
+import { findProject } from "../../base/settings/projects/projects.store.ts";
+import type { BlobOf, FoundBlob } from "../blobs/blob-links.ts";
+import { type LayerLease, layerLeases } from "../blobs/layer-leases.ts";
+import { locateBlobs } from "../manifests/batch-lookups.ts";
+import { referenceRows, referencesFrom } from "../references.ts";
 import { type EntryOf, holderOf, holdersPrefix, pathOf } from "../trash/entries/keys.store.ts";
 import { entriesByPath } from "../trash/entries/records.store.ts";
 

@@ -4,29 +4,24 @@ import assert from "node:assert/strict";
 import { EventEmitter } from "node:events";
 import { mock } from "node:test";
 import { computeDigest } from "@sampan/oci/model";
-import { locateBlob } from "../../content/blobs/blob-links.ts";
-import {
-  expireLeases,
-  layerLeaseMs,
-  leaseNoticeMs,
-  putLease,
-} from "../../content/blobs/layer-leases.ts";
-import type { ProjectName } from "../../core/project-name.ts";
-import { createLayerReads } from "../../distribution/layer-reads.ts";
+import { app } from "../../access/api/testing/content.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { collect } from "../../base/meta/testing/deletion-world.ts";
+import { turnOn } from "../../projects/undo/testing/restore-world.ts";
+import { gateTest } from "../../security/vulnerability-policy/testing/gate-world.ts";
+import { locateBlob } from "../blobs/blob-links.ts";
+import { expireLeases, layerLeaseMs, leaseNoticeMs, putLease } from "../blobs/layer-leases.ts";
+import { createLayerReads } from "../distribution/layer-reads.ts";
 import {
   manifestOf,
   ociManifest,
   type RegistryWorld,
   worldTest,
-} from "../../distribution/testing/registry-world.ts";
-import { app } from "../../management/testing/content.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { collect } from "../../meta/testing/deletion-world.ts";
+} from "../distribution/testing/registry-world.ts";
 import { pullTimes } from "../pulls/tables.store.ts";
 import { checkedBlobsMax, purgeEntries } from "../trash/entries/purge.store.ts";
 import { saveTrashSettings } from "../trash/period/period.store.ts";
-import { turnOn } from "../trash/testing/restore-world.ts";
-import { gateTest } from "../vulnerability-policy/testing/gate-world.ts";
 
 const range = { range: "bytes=0-1" };
 const contentOf = (text: string, mediaType = ociManifest) => {

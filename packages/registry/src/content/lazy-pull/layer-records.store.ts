@@ -4,9 +4,9 @@
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { LayerConversion } from "@sampan/oci/layers";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { blobRecords } from "../../content/blobs/blob-records.ts";
-import { digest } from "../../meta/key-formats.ts";
-import { json, table } from "../../meta/table.ts";
+import { digest } from "../../base/meta/key-formats.ts";
+import { json, table } from "../../base/meta/table.ts";
+import { blobRecords } from "../blobs/blob-records.ts";
 
 /** The run that is converting the layer. It counts only while that run has its task's lease. */
 export interface LayerClaim {

@@ -6,12 +6,12 @@ import type { Env } from "@sampan/env";
 import { Semaphore } from "@sampan/env/async";
 import { memoryBudget } from "@sampan/env/memory";
 import { convertLayer, type ImageLayer, type LayerConversion } from "@sampan/oci/layers";
-import { streamBlobBody } from "../../blobs/body-stream.ts";
-import { findBlob, listBlobRepositories, mountBlob } from "../../content/blobs/blob-links.ts";
-import { FinalJobError } from "../../jobs/job-kind.ts";
-import { jobLeases } from "../../jobs/records.store.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { reportSuspect } from "../storage/verification.ts";
+import { streamBlobBody } from "../../base/blobs/body-stream.ts";
+import { FinalJobError } from "../../base/jobs/job-kind.ts";
+import { jobLeases } from "../../base/jobs/records.store.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { findBlob, listBlobRepositories, mountBlob } from "../blobs/blob-links.ts";
+import { reportSuspect } from "../damage/verification.ts";
 import { findLayerRecord, type LayerRecord, putLayerRecord } from "./layer-records.store.ts";
 import {
   change,

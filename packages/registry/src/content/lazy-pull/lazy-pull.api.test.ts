@@ -5,11 +5,11 @@ import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
 import { computeDigest } from "@sampan/oci/model";
 import { buildImage } from "@sampan/oci/testing";
-import { type Api, check } from "../../management/testing/api-world.ts";
-import { pushContent } from "../../management/testing/content.ts";
-import { countDue, repository } from "../../meta/testing/meta-world.ts";
-import { readMetadata } from "../projects/project-metadata.api.ts";
-import { openSite, until } from "../replication/testing/sites.ts";
+import { type Api, check } from "../../access/api/testing/api-world.ts";
+import { pushContent } from "../../access/api/testing/content.ts";
+import { countDue, repository } from "../../base/meta/testing/meta-world.ts";
+import { readMetadata } from "../../base/settings/projects/project-metadata.api.ts";
+import { openSite, until } from "../../remote/replication/testing/sites.ts";
 import { attachCopy } from "./testing/attach-copy.ts";
 import { layerOf, storeImage } from "./testing/images.ts";
 

@@ -5,19 +5,19 @@ import { err, ok, type Result } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
 import { parseDigest, parseRepositoryName, type RepositoryName, type Tag } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
-import { findOrigin } from "../../content/manifests/lazy-copies.ts";
-import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
-import { manifestLinks } from "../../content/manifests/manifest-records.ts";
-import { listTagsOf } from "../../content/tags/tags.ts";
-import { projectOf } from "../../core/project-name.ts";
-import { createOutbox } from "../../events/outbox.ts";
-import { commitFailed, failed } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
-import { projectIn, projectParams, read, reply, route } from "../../management/route.ts";
-import { requestActor } from "../../management/system-job.ts";
-import { inProject } from "../../meta/keys.ts";
-import { runTransaction } from "../../meta/outcome.ts";
-import { type ApiLazyPullBatch, lazyPullBatchSchema, lazyPullSchema } from "../../schema/index.ts";
+import { commitFailed, failed } from "../../access/api/failure.ts";
+import type { ApiReply, ApiRequest, Context } from "../../access/api/route.ts";
+import { projectIn, projectParams, read, reply, route } from "../../access/api/route.ts";
+import { requestActor } from "../../access/api/system-job.ts";
+import { projectOf } from "../../base/core/project-name.ts";
+import { createOutbox } from "../../base/events/outbox.ts";
+import { inProject } from "../../base/meta/keys.ts";
+import { runTransaction } from "../../base/meta/outcome.ts";
+import {
+  type ApiLazyPullBatch,
+  lazyPullBatchSchema,
+  lazyPullSchema,
+} from "../../base/schema/index.ts";
 import {
   type ArtifactParams,
   artifactAt,
@@ -28,6 +28,10 @@ import {
   repositoryPath,
   resolveRepository,
 } from "../artifacts/path-params.api.ts";
+import { findOrigin } from "../manifests/lazy-copies.ts";
+import type { ManifestOf } from "../manifests/manifest-records.ts";
+import { manifestLinks } from "../manifests/manifest-records.ts";
+import { listTagsOf } from "../tags/tags.ts";
 import { bulkJobName, conversionJobName, whyNoCopiesIn } from "./lazy-pull.core.ts";
 import { removeCopy } from "./removal.ts";
 import { isImageTag, type RequestOutcome, requestConversion } from "./requests.ts";

@@ -1,7 +1,7 @@
 // Which projects and artifacts can have eStargz copies.
 
 import { mediaTypes } from "@sampan/oci/model";
-import { noCopiesInProxy } from "../projects/project-metadata.api.ts";
+import { noCopiesInProxy } from "../../base/settings/projects/project-metadata.api.ts";
 
 export const conversionJobName = "ESTARGZ_CONVERSION";
 

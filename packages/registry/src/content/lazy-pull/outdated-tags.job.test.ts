@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { ProjectName } from "../../core/project-name.ts";
-import { repository, testImage, value, withMeta } from "../../meta/testing/meta-world.ts";
-import { changeProject, putProjectMetadata } from "../projects/projects.store.ts";
-import { pushAt } from "../retention/testing/retention-world.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { repository, testImage, value, withMeta } from "../../base/meta/testing/meta-world.ts";
+import { changeProject, putProjectMetadata } from "../../base/settings/projects/projects.store.ts";
+import { pushAt } from "../../delivery/retention/testing/retention-world.ts";
 import { findLeftoverTags, findOutdatedTags } from "./outdated-tags.job.ts";
 
 const name = "library" as ProjectName;

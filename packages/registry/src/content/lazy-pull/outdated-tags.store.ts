@@ -3,9 +3,9 @@
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Tag } from "@sampan/oci/model";
-import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
-import { single } from "../../meta/key-formats.ts";
-import { json, table } from "../../meta/table.ts";
+import { single } from "../../base/meta/key-formats.ts";
+import { json, table } from "../../base/meta/table.ts";
+import type { ManifestOf } from "../manifests/manifest-records.ts";
 
 /** Beyond this, the oldest entry is dropped. The next push of its `TAG` adds it again. */
 const entriesMax = 50;

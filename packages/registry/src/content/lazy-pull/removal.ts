@@ -3,16 +3,16 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { hasTag } from "../../content/manifests/artifact-visibility.ts";
-import { findCopy, findOrigin } from "../../content/manifests/lazy-copies.ts";
-import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
-import type { Actor } from "../../events/actor.ts";
-import { stopAll } from "../../jobs/executions.ts";
-import { jobTasks } from "../../jobs/records.store.ts";
-import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import type { Actor } from "../../base/events/actor.ts";
+import { stopAll } from "../../base/jobs/executions.ts";
+import { jobTasks } from "../../base/jobs/records.store.ts";
+import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
 import { deleteArtifact } from "../artifacts/deletion/artifact-removal.store.ts";
 import { hasAccessories } from "../artifacts/deletion/dependants.store.ts";
+import { hasTag } from "../manifests/artifact-visibility.ts";
+import { findCopy, findOrigin } from "../manifests/lazy-copies.ts";
+import type { ManifestOf } from "../manifests/manifest-records.ts";
 import { conversionRecords } from "./conversions.store.ts";
 
 export type Removal =

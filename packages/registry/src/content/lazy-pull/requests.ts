@@ -2,24 +2,24 @@
 
 import type { Transaction } from "@sampan/kv/txn";
 import type { Tag } from "@sampan/oci/model";
-import { manifestOutlines } from "../../content/manifests/content-records.ts";
-import { findCopy, findOrigin } from "../../content/manifests/lazy-copies.ts";
+import { projectOf } from "../../base/core/project-name.ts";
+import type { Actor } from "../../base/events/actor.ts";
+import { addExecution, stopAll } from "../../base/jobs/executions.ts";
+import { isFinal } from "../../base/jobs/jobs.core.ts";
+import { jobTasks, type Trigger } from "../../base/jobs/records.store.ts";
+import { readBatch } from "../../base/meta/batch.ts";
+import { ignoreUnreadable } from "../../base/meta/record-bytes.ts";
+import { lazyTagSuffix } from "../../base/schema/lazy-pull.ts";
+import { findProject } from "../../base/settings/projects/projects.store.ts";
+import { manifestOutlines } from "../manifests/content-records.ts";
+import { findCopy, findOrigin } from "../manifests/lazy-copies.ts";
 import {
   describedManifests,
   type ManifestOf,
   manifestLinks,
-} from "../../content/manifests/manifest-records.ts";
-import { readModelFormats } from "../../content/manifests/model-formats.ts";
-import { subjectOfTag } from "../../content/tags/accessory-tags.ts";
-import { projectOf } from "../../core/project-name.ts";
-import type { Actor } from "../../events/actor.ts";
-import { addExecution, stopAll } from "../../jobs/executions.ts";
-import { isFinal } from "../../jobs/jobs.core.ts";
-import { jobTasks, type Trigger } from "../../jobs/records.store.ts";
-import { readBatch } from "../../meta/batch.ts";
-import { ignoreUnreadable } from "../../meta/record-bytes.ts";
-import { lazyTagSuffix } from "../../schema/lazy-pull.ts";
-import { findProject } from "../projects/projects.store.ts";
+} from "../manifests/manifest-records.ts";
+import { readModelFormats } from "../manifests/model-formats.ts";
+import { subjectOfTag } from "../tags/accessory-tags.ts";
 import { conversionRecords } from "./conversions.store.ts";
 import {
   bulkJobName,

@@ -2,11 +2,11 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { copyOrigins, findCopies } from "../../content/manifests/lazy-copies.ts";
-import { describedManifests, type ManifestOf } from "../../content/manifests/manifest-records.ts";
-import { lazyNamesOf } from "../../content/tags/lazy-tags.ts";
-import { jobTasks } from "../../jobs/records.store.ts";
-import type { ApiLazyPull } from "../../schema/index.ts";
+import { jobTasks } from "../../base/jobs/records.store.ts";
+import type { ApiLazyPull } from "../../base/schema/index.ts";
+import { copyOrigins, findCopies } from "../manifests/lazy-copies.ts";
+import { describedManifests, type ManifestOf } from "../manifests/manifest-records.ts";
+import { lazyNamesOf } from "../tags/lazy-tags.ts";
 import { type ConversionRecord, conversionRecords } from "./conversions.store.ts";
 
 /** Returns the states in the order of `digests`. */

@@ -3,14 +3,14 @@
 
 import type { Env } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
-import { findCopy, listOriginals } from "../../content/manifests/lazy-copies.ts";
-import { type ManifestOf, manifestLinks } from "../../content/manifests/manifest-records.ts";
-import { readAge } from "../../meta/ages/ages.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import { readAge } from "../../base/meta/ages/ages.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
 import { deletionBytes } from "../artifacts/deletion/deletion-size.store.ts";
+import type { Reclaimable } from "../damage/reclaimable.ts";
 import { garbageCollection } from "../gc/collect.job.ts";
-import { readLastPulls } from "../retention/pull-times.store.ts";
-import type { Reclaimable } from "../storage/reclaimable.ts";
+import { findCopy, listOriginals } from "../manifests/lazy-copies.ts";
+import { type ManifestOf, manifestLinks } from "../manifests/manifest-records.ts";
+import { readLastPulls } from "../pulls/pull-times.store.ts";
 import { deleteCopy, removeCopy } from "./removal.ts";
 
 /** An image that was pushed within this time is probably about to be deployed. */

@@ -4,8 +4,8 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import type { Store } from "@sampan/kv/txn";
-import { brokenInvariants } from "../../meta/testing/invariants.ts";
-import type { MetaWorld, TestManifest } from "../../meta/testing/meta-world.ts";
+import { brokenInvariants } from "../../base/meta/testing/invariants.ts";
+import type { MetaWorld, TestManifest } from "../../base/meta/testing/meta-world.ts";
 import {
   nowMs,
   overlapped,
@@ -17,7 +17,7 @@ import {
   testIndex,
   value,
   withMeta,
-} from "../../meta/testing/meta-world.ts";
+} from "../../base/meta/testing/meta-world.ts";
 import { createTag } from "../tags/tag-creation.ts";
 import { hiddenChildrenMax } from "./artifact-visibility.ts";
 import { putManifest } from "./manifest-push.ts";

@@ -3,9 +3,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import type { Key } from "@sampan/kv/txn";
-import { deleteProject } from "../../features/projects/project-removal.store.ts";
-import { condemnRepository } from "../../features/projects/repository-deletion.store.ts";
-import { listDueCounts, storeCount } from "../../features/quotas/usage-count.store.ts";
 import {
   app,
   by,
@@ -14,7 +11,7 @@ import {
   imageOf,
   team,
   usedBytes,
-} from "../../meta/testing/deletion-world.ts";
+} from "../../base/meta/testing/deletion-world.ts";
 import {
   digestOf,
   pushImage,
@@ -23,9 +20,12 @@ import {
   testIndex,
   value,
   withMeta,
-} from "../../meta/testing/meta-world.ts";
+} from "../../base/meta/testing/meta-world.ts";
+import { deleteProject } from "../../projects/lifecycle/project-removal.store.ts";
 import { blobRecords } from "../blobs/blob-records.ts";
+import { listDueCounts, storeCount } from "../quotas/usage-count.store.ts";
 import { blobLinks } from "../references.ts";
+import { condemnRepository } from "../repositories/repository-deletion.store.ts";
 import { finishDeletion } from "../repositories/repository-removal.ts";
 import { manifestContents, manifestOutlines } from "./content-records.ts";
 import { manifestLinks, tagRecords } from "./manifest-records.ts";

@@ -7,19 +7,19 @@
 
 import type { Entry, Key, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { createOutbox } from "../../events/outbox.ts";
-import { pullTimes } from "../../features/pulls/tables.store.ts";
-import { findProjectOf, howDeleted } from "../../features/trash/entries/capture.store.ts";
-import { keyAfter } from "../../meta/keys.ts";
-import { readable, unlessUnreadable } from "../../meta/record-bytes.ts";
+import { createOutbox } from "../../base/events/outbox.ts";
+import { keyAfter } from "../../base/meta/keys.ts";
+import { readable, unlessUnreadable } from "../../base/meta/record-bytes.ts";
 import { type LeftoversPosition, repushes } from "../gc/tables.ts";
 import { addWork, type WorkItem } from "../gc/work-queue.ts";
-import { deleteManifestRecords } from "../manifest-tables.ts";
+import { pullTimes } from "../pulls/tables.store.ts";
 import { blobLinks, listReferring, referenceRows } from "../references.ts";
+import { deleteManifestRecords } from "../tables.ts";
 import { deleteTagRow } from "../tags/tag-rows.ts";
 import { manifestTags } from "../tags/tag-times.ts";
 import { deletionVersion, putTombstones, seenByUser, tagStateOf } from "../tags/tag-versions.ts";
 import { listTagsOf } from "../tags/tags.ts";
+import { findProjectOf, howDeleted } from "../trash/entries/capture.store.ts";
 import { listParents } from "./artifact-visibility.ts";
 import { chartRows, pushTimeRows } from "./list-rows.ts";
 import { type ManifestOf, manifestLinks, referrerRecords, tagRecords } from "./manifest-records.ts";

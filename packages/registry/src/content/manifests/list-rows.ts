@@ -12,11 +12,11 @@ import {
   fields,
   project,
   repository,
-} from "../../meta/key-formats.ts";
-import { readable } from "../../meta/record-bytes.ts";
-import { oneSnapshot } from "../../meta/snapshot.ts";
-import { empty, table } from "../../meta/table.ts";
-import { flag, varint } from "../../meta/value-formats.ts";
+} from "../../base/meta/key-formats.ts";
+import { readable } from "../../base/meta/record-bytes.ts";
+import { oneSnapshot } from "../../base/meta/snapshot.ts";
+import { empty, table } from "../../base/meta/table.ts";
+import { flag, varint } from "../../base/meta/value-formats.ts";
 import type { ManifestOf, ManifestRecord } from "./manifest-records.ts";
 
 const byPushTime = fields({ repository, pushedMs: falling, digest });

@@ -1,5 +1,5 @@
 // Pushes a manifest in one transaction, so that the push is atomic. Pushes into a project that would
-// conflict share that transaction (meta/group-commit.ts).
+// conflict share that transaction (base/meta/group-commit.ts).
 //
 // Under snapshot isolation, records that a push only reads can change concurrently. Where that matters:
 // - an existing manifest link is locked, to conflict with a deletion of the manifest;
@@ -16,39 +16,39 @@ import { assert, err, ok } from "@sampan/env";
 import type { Key, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, Manifest, RepositoryName, Tag } from "@sampan/oci/model";
 import { referrerArtifactType } from "@sampan/oci/model";
-import type { BlobLocation } from "../../blobs/blobs.ts";
-import type { Cause } from "../../core/cause.ts";
-import type { ProjectName } from "../../core/project-name.ts";
-import { projectOf } from "../../core/project-name.ts";
-import type { EventSource } from "../../events/event.ts";
-import { createOutbox } from "../../events/outbox.ts";
-import { sparePush } from "../../features/comparison/pushes.store.ts";
-import type { TagImmutable } from "../../features/immutability/immutable-tags.store.ts";
-import { immutableRules } from "../../features/immutability/immutable-tags.store.ts";
-import { noteImportOf } from "../../features/imported-content/tables.store.ts";
-import { noteForJournal } from "../../features/journal/notes.store.ts";
-import { projectRecords } from "../../features/projects/tables.store.ts";
-import { pullTimes } from "../../features/pulls/tables.store.ts";
-import type { QuotaExcess } from "../../features/quotas/quota.core.ts";
-import type { Named, QuotaCharged } from "../../features/quotas/quota-charge.store.ts";
-import { chargeQuota } from "../../features/quotas/quota-charge.store.ts";
-import { noteRefusal } from "../../features/quotas/quotas.store.ts";
-import { quotaRecords } from "../../features/quotas/tables.store.ts";
-import { policyMinimums } from "../../features/system-policy/policy.store.ts";
-import { runGrouped } from "../../meta/group-commit.ts";
-import type { Values } from "../../meta/groups.ts";
-import { getGroups } from "../../meta/groups.ts";
-import type { Attempt, CommitFailure } from "../../meta/outcome.ts";
-import { unlessDone } from "../../meta/outcome.ts";
-import { readable } from "../../meta/record-bytes.ts";
-import { live } from "../../meta/record-state.ts";
+import type { BlobLocation } from "../../base/blobs/blobs.ts";
+import type { Cause } from "../../base/core/cause.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { projectOf } from "../../base/core/project-name.ts";
+import type { EventSource } from "../../base/events/event.ts";
+import { createOutbox } from "../../base/events/outbox.ts";
+import { runGrouped } from "../../base/meta/group-commit.ts";
+import type { Values } from "../../base/meta/groups.ts";
+import { getGroups } from "../../base/meta/groups.ts";
+import type { Attempt, CommitFailure } from "../../base/meta/outcome.ts";
+import { unlessDone } from "../../base/meta/outcome.ts";
+import { readable } from "../../base/meta/record-bytes.ts";
+import { live } from "../../base/meta/record-state.ts";
+import { policyMinimums } from "../../base/settings/policies/policy.store.ts";
+import { projectRecords } from "../../base/settings/projects/tables.store.ts";
 import { blobRecords } from "../blobs/blob-records.ts";
 import { locationOwners } from "../blobs/locations.ts";
 import { availableBlobs, awaitBlob, trackOptionalBlobs } from "../blobs/optional-blobs.ts";
 import { childBucketKey } from "../gc/tables.ts";
+import type { TagImmutable } from "../immutability/immutable-tags.store.ts";
+import { immutableRules } from "../immutability/immutable-tags.store.ts";
 import { comparisons } from "../journal/lost-purges.store.ts";
+import { noteForJournal } from "../journal/notes.store.ts";
+import { sparePush } from "../journal/pushes.store.ts";
 import { admissionKeys, type ProjectUnknown, refusalIn } from "../project-admission.ts";
+import { pullTimes } from "../pulls/tables.store.ts";
+import type { QuotaExcess } from "../quotas/quota.core.ts";
+import type { Named, QuotaCharged } from "../quotas/quota-charge.store.ts";
+import { chargeQuota } from "../quotas/quota-charge.store.ts";
+import { noteRefusal } from "../quotas/quotas.store.ts";
+import { quotaRecords } from "../quotas/tables.store.ts";
 import { blobLinks, referenceRows } from "../references.ts";
+import { noteImportOf } from "../repositories/imported.store.ts";
 import { decodeRepository, repositoryRecords } from "../repositories/repositories.ts";
 import {
   finishDeletion,

@@ -7,40 +7,32 @@ import type { Key, Store, Transaction } from "@sampan/kv/txn";
 import { transactionKeysMax } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, SeenPushes, Tag } from "@sampan/oci/model";
 import { isNewerTagState } from "@sampan/oci/model";
-import { byUser } from "../../core/cause.ts";
-import { projectOf } from "../../core/project-name.ts";
-import { proxyCacheActor } from "../../events/actor.ts";
-import { createOutbox } from "../../events/outbox.ts";
-import { markHeldLinks } from "../../features/gc/mark-phase.store.ts";
+import { byUser } from "../../base/core/cause.ts";
+import { projectOf } from "../../base/core/project-name.ts";
+import { proxyCacheActor } from "../../base/events/actor.ts";
+import { createOutbox } from "../../base/events/outbox.ts";
+import type { Attempt, Body, CommitFailure } from "../../base/meta/outcome.ts";
+import { runTransaction, unlessDone } from "../../base/meta/outcome.ts";
+import { ignoreUnreadable, readable } from "../../base/meta/record-bytes.ts";
+import { policyMinimums } from "../../base/settings/policies/policy.store.ts";
+import { projectRecords } from "../../base/settings/projects/tables.store.ts";
+import { heldBlobs } from "../blobs/manifest-blobs.ts";
+import { adoptBlobs } from "../blobs/optional-blobs.ts";
+import { markHeldLinks } from "../gc/mark-phase.store.ts";
+import { awaitedBlobs, childBucketKey, type DeletionOrigin, repushes } from "../gc/tables.ts";
+import { addWork, type LinkItem, type WorkItem } from "../gc/work-queue.ts";
 import {
   findImmutable,
   immutableRules,
   readImmutableTags,
   type TagImmutable,
-} from "../../features/immutability/immutable-tags.store.ts";
-import { projectRecords } from "../../features/projects/tables.store.ts";
-import { pullTimes } from "../../features/pulls/tables.store.ts";
-import { type Named, refundQuota, sizedBlobs } from "../../features/quotas/quota-charge.store.ts";
-import { noteCount, quotaRecords } from "../../features/quotas/tables.store.ts";
-import { policyMinimums } from "../../features/system-policy/policy.store.ts";
-import { recordTagChange } from "../../features/tag-history/changes.store.ts";
-import {
-  type Capture,
-  type Captured,
-  capture,
-  type DeletingProject,
-  findProjectOf,
-  howDeleted,
-} from "../../features/trash/entries/capture.store.ts";
-import type { Attempt, Body, CommitFailure } from "../../meta/outcome.ts";
-import { runTransaction, unlessDone } from "../../meta/outcome.ts";
-import { ignoreUnreadable, readable } from "../../meta/record-bytes.ts";
-import { heldBlobs } from "../blobs/manifest-blobs.ts";
-import { adoptBlobs } from "../blobs/optional-blobs.ts";
-import { awaitedBlobs, childBucketKey, type DeletionOrigin, repushes } from "../gc/tables.ts";
-import { addWork, type LinkItem, type WorkItem } from "../gc/work-queue.ts";
-import { deleteManifestRecords } from "../manifest-tables.ts";
+} from "../immutability/immutable-tags.store.ts";
+import { pullTimes } from "../pulls/tables.store.ts";
+import { type Named, refundQuota, sizedBlobs } from "../quotas/quota-charge.store.ts";
+import { noteCount, quotaRecords } from "../quotas/tables.store.ts";
 import { referenceRows } from "../references.ts";
+import { deleteManifestRecords } from "../tables.ts";
+import { recordTagChange } from "../tag-history/changes.store.ts";
 import { forgetFormerSubjects, recordTagLoss } from "../tags/accessory-tags.ts";
 import { isOwnWrite } from "../tags/tag-ages.core.ts";
 import { deleteTagRow } from "../tags/tag-rows.ts";
@@ -54,6 +46,14 @@ import {
   tagStateOf,
 } from "../tags/tag-versions.ts";
 import { listTagsOf } from "../tags/tags.ts";
+import {
+  type Capture,
+  type Captured,
+  capture,
+  type DeletingProject,
+  findProjectOf,
+  howDeleted,
+} from "../trash/entries/capture.store.ts";
 import { hiddenChildrenMax, noteTagRemoval, relistChildren } from "./artifact-visibility.ts";
 import { manifestOutlines, type Outline } from "./content-records.ts";
 import { copyOrigins, copyRemovedDetails, findOrigin, originIn } from "./lazy-copies.ts";

@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import type { Reference } from "@sampan/oci/model";
-import { brokenInvariants } from "../../meta/testing/invariants.ts";
-import type { MetaWorld } from "../../meta/testing/meta-world.ts";
+import { brokenInvariants } from "../../base/meta/testing/invariants.ts";
+import type { MetaWorld } from "../../base/meta/testing/meta-world.ts";
 import {
   digestOf,
   failure,
@@ -19,7 +19,7 @@ import {
   uploadBlobs,
   value,
   withMeta,
-} from "../../meta/testing/meta-world.ts";
+} from "../../base/meta/testing/meta-world.ts";
 import { blobRecords } from "../blobs/blob-records.ts";
 import { findRepository, listRepositories } from "../repositories/repositories.ts";
 import { listTags } from "../tags/tags.ts";

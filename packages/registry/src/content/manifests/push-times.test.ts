@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import test from "node:test";
-import type { ProjectName } from "../../core/project-name.ts";
-import { brokenInvariants } from "../../meta/testing/invariants.ts";
-import type { MetaWorld } from "../../meta/testing/meta-world.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { brokenInvariants } from "../../base/meta/testing/invariants.ts";
+import type { MetaWorld } from "../../base/meta/testing/meta-world.ts";
 import {
   nowMs,
   repository,
@@ -12,7 +12,7 @@ import {
   uploadBlobs,
   value,
   withMeta,
-} from "../../meta/testing/meta-world.ts";
+} from "../../base/meta/testing/meta-world.ts";
 import { putManifest } from "./manifest-push.ts";
 import { deleteManifest } from "./manifest-removal.ts";
 import { countPushes, listByPushTime } from "./push-times.ts";

@@ -4,12 +4,12 @@
 
 import type { Reader, Snapshot, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import type { ProjectName } from "../../core/project-name.ts";
-import { noteForJournal } from "../../features/journal/notes.store.ts";
-import { pullTimes } from "../../features/pulls/tables.store.ts";
-import { getGroups } from "../../meta/groups.ts";
-import { readable } from "../../meta/record-bytes.ts";
-import { hasRows } from "../../meta/table-scans.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { getGroups } from "../../base/meta/groups.ts";
+import { readable } from "../../base/meta/record-bytes.ts";
+import { hasRows } from "../../base/meta/table-scans.ts";
+import { noteForJournal } from "../journal/notes.store.ts";
+import { pullTimes } from "../pulls/tables.store.ts";
 import { manifestTags } from "../tags/tag-times.ts";
 import {
   chartRows,

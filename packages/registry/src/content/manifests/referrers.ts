@@ -4,8 +4,8 @@
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, Manifest, RepositoryName } from "@sampan/oci/model";
 import { parseManifest, referrerArtifactType } from "@sampan/oci/model";
-import { signaturesOf } from "../../features/artifacts/accessories/accessories.store.ts";
-import { ignoreUnreadable, readable } from "../../meta/record-bytes.ts";
+import { ignoreUnreadable, readable } from "../../base/meta/record-bytes.ts";
+import { signaturesOf } from "../artifacts/accessories/accessories.store.ts";
 import { type ReferrerRecord, referrerRecords } from "./manifest-records.ts";
 import { findListedManifest, findManifest } from "./manifests.ts";
 

@@ -1,6 +1,6 @@
 import { equal } from "node:assert/strict";
-import { worldTest } from "../../distribution/testing/registry-world.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { worldTest } from "../distribution/testing/registry-world.ts";
 import { listKnownCaches } from "./caches.store.ts";
 
 worldTest("a Sampan server counts as a cache, but the CLI does not", {}, async (world) => {

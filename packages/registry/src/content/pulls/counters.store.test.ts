@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { nowMs, value, withMeta } from "../../meta/testing/meta-world.ts";
-import { damageAndRepair } from "../../meta/testing/repair.ts";
+import { nowMs, value, withMeta } from "../../base/meta/testing/meta-world.ts";
+import { damageAndRepair } from "../../base/meta/testing/repair.ts";
 import { checkIn, readPullLoss, requestFlush } from "./counters.store.ts";
 import { flushRequests, lastLoss, pullCounters } from "./tables.store.ts";
 

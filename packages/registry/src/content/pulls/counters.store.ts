@@ -4,11 +4,11 @@
 
 import { ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
-import { manifestLinks } from "../../content/manifests/manifest-records.ts";
-import { mayBeBehindReplica, noteLostVersions } from "../../content/tags/tag-versions.ts";
-import { forgetSightings } from "../../meta/ages/ages.ts";
-import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { ignoreUnreadable } from "../../meta/record-bytes.ts";
+import { forgetSightings } from "../../base/meta/ages/ages.ts";
+import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
+import { ignoreUnreadable } from "../../base/meta/record-bytes.ts";
+import { manifestLinks } from "../manifests/manifest-records.ts";
+import { mayBeBehindReplica, noteLostVersions } from "../tags/tag-versions.ts";
 import {
   type CounterRecord,
   earlierLosses,

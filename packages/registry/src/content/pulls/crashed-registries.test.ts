@@ -1,9 +1,9 @@
 import { deepEqual, match } from "node:assert/strict";
 import { test } from "node:test";
-import { runLoops } from "../../meta/loop-runner.ts";
-import { withMeta } from "../../meta/testing/meta-world.ts";
+import { runLoops } from "../../base/meta/loop-runner.ts";
+import { withMeta } from "../../base/meta/testing/meta-world.ts";
 import { listCounters, readPullLoss } from "./counters.store.ts";
-import { createPullsFeature } from "./index.ts";
+import { createPullsFeature } from "./feature.ts";
 
 test("the records of crashed registries go, and their pulls count as lost", () =>
   withMeta({}, async ({ env, calm: store, read }) => {

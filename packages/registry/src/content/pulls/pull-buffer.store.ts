@@ -1,7 +1,7 @@
 // The pulls that a process has served and not yet written.
 
 import { type Digest, type RepositoryName, summarizeSilences, type Tag } from "@sampan/oci/model";
-import type { TagPull } from "../../content/tags/tag-times.ts";
+import type { TagPull } from "../tags/tag-times.ts";
 import {
   type CachePulls,
   cachePullsTogetherMax,

@@ -4,11 +4,11 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import { IoError } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { auditTermsOf } from "../../events/audit-terms.ts";
-import { outboxRows } from "../../events/tables.ts";
-import { runLoops } from "../../meta/loop-runner.ts";
-import { brokenInvariants } from "../../meta/testing/invariants.ts";
-import type { MetaWorld } from "../../meta/testing/meta-world.ts";
+import { auditTermsOf } from "../../base/events/audit-terms.ts";
+import { outboxRows } from "../../base/events/tables.ts";
+import { runLoops } from "../../base/meta/loop-runner.ts";
+import { brokenInvariants } from "../../base/meta/testing/invariants.ts";
+import type { MetaWorld } from "../../base/meta/testing/meta-world.ts";
 import {
   overlapped,
   pushImage,
@@ -17,7 +17,7 @@ import {
   testImage,
   undeterminedOnce,
   withMeta,
-} from "../../meta/testing/meta-world.ts";
+} from "../../base/meta/testing/meta-world.ts";
 import { listKnownCaches } from "./caches.store.ts";
 import { createPullLog, gatheredMax, toldAgainMs } from "./pull-log.ts";
 import { createPullCounter } from "./pulls.job.ts";

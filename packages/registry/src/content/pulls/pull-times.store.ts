@@ -4,10 +4,10 @@
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import { type Digest, mediaTypes, type RepositoryName } from "@sampan/oci/model";
-import { hiddenChildrenMax } from "../../content/manifests/artifact-visibility.ts";
-import { manifestOutlines } from "../../content/manifests/content-records.ts";
-import type { ManifestOf, ManifestRecord } from "../../content/manifests/manifest-records.ts";
-import { pullTimes } from "../pulls/tables.store.ts";
+import { hiddenChildrenMax } from "../manifests/artifact-visibility.ts";
+import { manifestOutlines } from "../manifests/content-records.ts";
+import type { ManifestOf, ManifestRecord } from "../manifests/manifest-records.ts";
+import { pullTimes } from "./tables.store.ts";
 
 export type PushedManifest = { readonly digest: Digest } & Pick<
   ManifestRecord,

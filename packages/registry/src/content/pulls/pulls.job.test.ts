@@ -3,11 +3,9 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { computeDigest } from "@sampan/oci/model";
-import { deleteManifest } from "../../content/manifests/manifest-removal.ts";
-import { listTimedTags } from "../../content/tags/tags.ts";
-import { runLoops } from "../../meta/loop-runner.ts";
-import { brokenInvariants } from "../../meta/testing/invariants.ts";
-import type { MetaWorld } from "../../meta/testing/meta-world.ts";
+import { runLoops } from "../../base/meta/loop-runner.ts";
+import { brokenInvariants } from "../../base/meta/testing/invariants.ts";
+import type { MetaWorld } from "../../base/meta/testing/meta-world.ts";
 import {
   nowMs,
   pushImage,
@@ -17,7 +15,9 @@ import {
   undeterminedOnce,
   value,
   withMeta,
-} from "../../meta/testing/meta-world.ts";
+} from "../../base/meta/testing/meta-world.ts";
+import { deleteManifest } from "../manifests/manifest-removal.ts";
+import { listTimedTags } from "../tags/tags.ts";
 import { createPullCounter } from "./pulls.job.ts";
 import { addPulls, readPullCounts, readPullTimes } from "./pulls.store.ts";
 

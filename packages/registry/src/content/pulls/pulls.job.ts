@@ -7,12 +7,12 @@ import { Mutex } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
 import { StoreError } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import type { Client } from "../../auth/event-source.ts";
-import { newestFormat } from "../../meta/format.ts";
-import { type Loop, loop, type Next } from "../../meta/loop.ts";
-import { masterKeysOf } from "../../meta/master-keys.ts";
-import type { CommitFailure } from "../../meta/outcome.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import type { Client } from "../../access/auth/event-source.ts";
+import { newestFormat } from "../../base/meta/format.ts";
+import { type Loop, loop, type Next } from "../../base/meta/loop.ts";
+import { masterKeysOf } from "../../base/meta/master-keys.ts";
+import type { CommitFailure } from "../../base/meta/outcome.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
 import { addCachePulls, putLostCaches } from "./caches.store.ts";
 import {
   checkIn,

@@ -4,22 +4,18 @@
 import { type Clock, ok, type Result, trustedTime } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import { type Listed, movePullRows } from "../../content/manifests/list-rows.ts";
-import {
-  describeManifest,
-  type ManifestOf,
-  manifestLinks,
-} from "../../content/manifests/manifest-records.ts";
-import { readListed } from "../../content/manifests/push-times.ts";
-import { decodeRepository, repositoryRecords } from "../../content/repositories/repositories.ts";
-import { putTagPulls, type TagPull } from "../../content/tags/tag-times.ts";
-import type { OutboxEvent } from "../../events/event.ts";
-import { addEvents } from "../../events/outbox.ts";
-import { forgetSightings, isFuture, wasAhead } from "../../meta/ages/ages.ts";
-import { getGroups } from "../../meta/groups.ts";
-import type { CommitFailure } from "../../meta/outcome.ts";
-import { runTransaction } from "../../meta/outcome.ts";
-import { millisecondsOf } from "../../meta/snapshot.ts";
+import type { OutboxEvent } from "../../base/events/event.ts";
+import { addEvents } from "../../base/events/outbox.ts";
+import { forgetSightings, isFuture, wasAhead } from "../../base/meta/ages/ages.ts";
+import { getGroups } from "../../base/meta/groups.ts";
+import type { CommitFailure } from "../../base/meta/outcome.ts";
+import { runTransaction } from "../../base/meta/outcome.ts";
+import { millisecondsOf } from "../../base/meta/snapshot.ts";
+import { type Listed, movePullRows } from "../manifests/list-rows.ts";
+import { describeManifest, type ManifestOf, manifestLinks } from "../manifests/manifest-records.ts";
+import { readListed } from "../manifests/push-times.ts";
+import { decodeRepository, repositoryRecords } from "../repositories/repositories.ts";
+import { putTagPulls, type TagPull } from "../tags/tag-times.ts";
 import { decodeNumber, pullCounts, pullTimes } from "./tables.store.ts";
 
 export interface RepositoryPulls {

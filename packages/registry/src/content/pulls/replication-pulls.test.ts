@@ -4,8 +4,8 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
 import { createNodeEnv } from "@sampan/env/node";
-import { repository, tag } from "../../meta/testing/meta-world.ts";
-import { openClient } from "../registries/client.ts";
+import { repository, tag } from "../../base/meta/testing/meta-world.ts";
+import { openClient } from "../../remote/registries/client.ts";
 
 test("only replication asks a Harbor or a Sampan not to count its reads as pulls", async () => {
   const env = createNodeEnv({ service: "test", log: { level: "error", format: "json" } });

@@ -3,11 +3,11 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { mediaTypes } from "@sampan/oci/model";
-import { createScannerCredentials } from "../../auth/tokens/scanner-credential.ts";
-import { createDistributionServices } from "../../distribution/create.ts";
-import { admin, check } from "../../management/testing/api-world.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { pushImage, repository, testImage } from "../../meta/testing/meta-world.ts";
+import { admin, check } from "../../access/api/testing/api-world.ts";
+import { createScannerCredentials } from "../../access/auth/tokens/scanner-credential.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { pushImage, repository, testImage } from "../../base/meta/testing/meta-world.ts";
+import { createDistributionServices } from "../distribution/create.ts";
 import { createPullCounter } from "./pulls.job.ts";
 import { readPullCounts, readPullTimes } from "./pulls.store.ts";
 

@@ -2,11 +2,11 @@
 // (counters.store.ts), and the caches that report them (caches.store.ts).
 
 import type { Reader } from "@sampan/kv/txn";
-import { byManifest, repository, single, text } from "../../meta/key-formats.ts";
-import { readable } from "../../meta/record-bytes.ts";
-import { json, type Repair, table } from "../../meta/table.ts";
-import { listValues } from "../../meta/table-scans.ts";
-import { varint } from "../../meta/value-formats.ts";
+import { byManifest, repository, single, text } from "../../base/meta/key-formats.ts";
+import { readable } from "../../base/meta/record-bytes.ts";
+import { json, type Repair, table } from "../../base/meta/table.ts";
+import { listValues } from "../../base/meta/table-scans.ts";
+import { varint } from "../../base/meta/value-formats.ts";
 
 export const pullCounts = table({
   prefix: "SW",

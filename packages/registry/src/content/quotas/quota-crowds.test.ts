@@ -5,12 +5,10 @@ import test from "node:test";
 import type { Store } from "@sampan/kv/txn";
 import { Drafts } from "@sampan/kv/txn/drafts";
 import { strictStorm } from "@sampan/kv/txn/strict";
-import { overriding } from "../../blobs/overriding.ts";
-import { commitBlob } from "../../content/blobs/blob-links.ts";
-import { listWork } from "../../content/gc/work-queue.ts";
-import type { ProjectName } from "../../core/project-name.ts";
-import { outboxRows } from "../../events/tables.ts";
-import { brokenInvariants, entriesOf } from "../../meta/testing/invariants.ts";
+import { overriding } from "../../base/blobs/overriding.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { outboxRows } from "../../base/events/tables.ts";
+import { brokenInvariants, entriesOf } from "../../base/meta/testing/invariants.ts";
 import {
   blobBytes,
   digestOf,
@@ -26,9 +24,11 @@ import {
   uploadBlobs,
   value,
   withMeta,
-} from "../../meta/testing/meta-world.ts";
-import { brokenReservations } from "../../meta/testing/reservations.ts";
-import { createProject } from "../projects/project-creation.store.ts";
+} from "../../base/meta/testing/meta-world.ts";
+import { brokenReservations } from "../../base/meta/testing/reservations.ts";
+import { createProject } from "../../projects/lifecycle/project-creation.store.ts";
+import { commitBlob } from "../blobs/blob-links.ts";
+import { listWork } from "../gc/work-queue.ts";
 import { unlimitedBytes } from "./quota.core.ts";
 import { findExcess } from "./quota-reservations.store.ts";
 import { readQuota } from "./quotas.store.ts";

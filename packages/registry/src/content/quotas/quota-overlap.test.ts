@@ -6,10 +6,9 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import { ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { deleteManifest } from "../../content/manifests/manifest-removal.ts";
-import type { ProjectName } from "../../core/project-name.ts";
-import { brokenInvariants } from "../../meta/testing/invariants.ts";
-import type { MetaWorld, TestManifest } from "../../meta/testing/meta-world.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { brokenInvariants } from "../../base/meta/testing/invariants.ts";
+import type { MetaWorld, TestManifest } from "../../base/meta/testing/meta-world.ts";
 import {
   countDue,
   nowMs,
@@ -21,9 +20,10 @@ import {
   uploadBlobs,
   value,
   withMeta,
-} from "../../meta/testing/meta-world.ts";
-import { createProject } from "../projects/project-creation.store.ts";
-import { deleteRepository } from "../projects/repository-deletion.store.ts";
+} from "../../base/meta/testing/meta-world.ts";
+import { createProject } from "../../projects/lifecycle/project-creation.store.ts";
+import { deleteManifest } from "../manifests/manifest-removal.ts";
+import { deleteRepository } from "../repositories/repository-deletion.store.ts";
 import { unlimitedBytes } from "./quota.core.ts";
 import { setQuota } from "./quotas.store.ts";
 

@@ -4,13 +4,9 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import type { Store } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import { commitBlob, deleteBlob, mountBlob } from "../../content/blobs/blob-links.ts";
-import { listWork } from "../../content/gc/work-queue.ts";
-import { putManifest } from "../../content/manifests/manifest-push.ts";
-import { deleteManifest } from "../../content/manifests/manifest-removal.ts";
-import type { ProjectName } from "../../core/project-name.ts";
-import { runLoops } from "../../meta/loop-runner.ts";
-import { brokenInvariants, entriesOf } from "../../meta/testing/invariants.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { runLoops } from "../../base/meta/loop-runner.ts";
+import { brokenInvariants, entriesOf } from "../../base/meta/testing/invariants.ts";
 import {
   countDue,
   digestOf,
@@ -27,10 +23,14 @@ import {
   uploadBlobs,
   value,
   withMeta,
-} from "../../meta/testing/meta-world.ts";
-import { brokenReservations } from "../../meta/testing/reservations.ts";
+} from "../../base/meta/testing/meta-world.ts";
+import { brokenReservations } from "../../base/meta/testing/reservations.ts";
+import { createProject } from "../../projects/lifecycle/project-creation.store.ts";
+import { commitBlob, deleteBlob, mountBlob } from "../blobs/blob-links.ts";
 import { condemnUnneeded } from "../gc/mark-phase.store.ts";
-import { createProject } from "../projects/project-creation.store.ts";
+import { listWork } from "../gc/work-queue.ts";
+import { putManifest } from "../manifests/manifest-push.ts";
+import { deleteManifest } from "../manifests/manifest-removal.ts";
 import { unlimitedBytes } from "./quota.core.ts";
 import { refreshReservations } from "./quota-reservations.store.ts";
 import { readQuota, setQuota } from "./quotas.store.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import { storageLimitBytesMax } from "../../schema/quota.ts";
+import { storageLimitBytesMax } from "../../base/schema/quota.ts";
 import { charge, describeExcess, refund, storageLimitProblem, type Usage } from "./quota.core.ts";
 
 const usage = (usedBytes: number, more: Partial<Usage> = {}): Usage => ({

@@ -1,9 +1,9 @@
 // Quotas over HTTP. Each response is checked against Harbor's API specification.
 
 import assert from "node:assert/strict";
-import { type Api, admin, check, codeOf, type Given } from "../../management/testing/api-world.ts";
-import { readHarborFile } from "../../management/testing/harbor-file.ts";
-import { pushImage, repository, testImage } from "../../meta/testing/meta-world.ts";
+import { type Api, admin, check, codeOf, type Given } from "../../access/api/testing/api-world.ts";
+import { readHarborFile } from "../../access/api/testing/harbor-file.ts";
+import { pushImage, repository, testImage } from "../../base/meta/testing/meta-world.ts";
 
 const quotas = "/api/v2.0/quotas";
 const projects = "/api/v2.0/projects";

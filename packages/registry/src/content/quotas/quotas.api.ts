@@ -2,17 +2,21 @@
 
 import type { Snapshot } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
-import { actorOf } from "../../auth/auth.ts";
-import { viaRoute } from "../../management/audit-state.ts";
-import { commitFailed, failed } from "../../management/failure.ts";
-import { comparatorOf, containsIgnoringCase } from "../../management/filter.ts";
-import { listedMax, pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
-import type { ApiReply, ApiRequest, Context, ListReply } from "../../management/route.ts";
-import { read, reply, route } from "../../management/route.ts";
-import { isoTime } from "../../management/time.ts";
-import { pathParams } from "../../schema/api.ts";
-import { type ApiQuota, arrayOf, quotaSchema, quotaUpdateSchema } from "../../schema/index.ts";
-import { findProjectById, listProjects, type Project } from "../projects/projects.store.ts";
+import { viaRoute } from "../../access/api/audit-state.ts";
+import { commitFailed, failed } from "../../access/api/failure.ts";
+import { comparatorOf, containsIgnoringCase } from "../../access/api/filter.ts";
+import { listedMax, pagedReply, pageOf, pageQuery } from "../../access/api/paging.ts";
+import type { ApiReply, ApiRequest, Context, ListReply } from "../../access/api/route.ts";
+import { read, reply, route } from "../../access/api/route.ts";
+import { actorOf } from "../../access/auth/auth.ts";
+import { pathParams } from "../../base/schema/api.ts";
+import { type ApiQuota, arrayOf, quotaSchema, quotaUpdateSchema } from "../../base/schema/index.ts";
+import { isoTime } from "../../base/schema/time.ts";
+import {
+  findProjectById,
+  listProjects,
+  type Project,
+} from "../../base/settings/projects/projects.store.ts";
 import { storageLimitProblem, unlimitedBytes } from "./quota.core.ts";
 import { readQuota, readQuotas, type ShownQuota, setQuota } from "./quotas.store.ts";
 

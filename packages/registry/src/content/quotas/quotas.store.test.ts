@@ -5,14 +5,12 @@ import test from "node:test";
 import type { Random } from "@sampan/env";
 import { type StrictRates, strictStorm } from "@sampan/kv/txn/strict";
 import type { RepositoryName } from "@sampan/oci/model";
-import { commitBlob, mountBlob } from "../../content/blobs/blob-links.ts";
-import { deleteManifest, deleteTag } from "../../content/manifests/manifest-removal.ts";
-import type { ProjectName } from "../../core/project-name.ts";
-import { purgeEventsBefore } from "../../events/purge.ts";
-import { createSequencer } from "../../events/sequencer.ts";
-import { outboxRows } from "../../events/tables.ts";
-import { runLoops } from "../../meta/loop-runner.ts";
-import { brokenInvariants, entriesOf } from "../../meta/testing/invariants.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { purgeEventsBefore } from "../../base/events/purge.ts";
+import { createSequencer } from "../../base/events/sequencer.ts";
+import { outboxRows } from "../../base/events/tables.ts";
+import { runLoops } from "../../base/meta/loop-runner.ts";
+import { brokenInvariants, entriesOf } from "../../base/meta/testing/invariants.ts";
 import {
   countDue,
   failure,
@@ -32,10 +30,12 @@ import {
   uploadBlobs,
   value,
   withMeta,
-} from "../../meta/testing/meta-world.ts";
-import { createProject } from "../projects/project-creation.store.ts";
-import { deleteProject } from "../projects/project-removal.store.ts";
-import { deleteRepository } from "../projects/repository-deletion.store.ts";
+} from "../../base/meta/testing/meta-world.ts";
+import { createProject } from "../../projects/lifecycle/project-creation.store.ts";
+import { deleteProject } from "../../projects/lifecycle/project-removal.store.ts";
+import { commitBlob, mountBlob } from "../blobs/blob-links.ts";
+import { deleteManifest, deleteTag } from "../manifests/manifest-removal.ts";
+import { deleteRepository } from "../repositories/repository-deletion.store.ts";
 import { unlimitedBytes } from "./quota.core.ts";
 import { readQuota, readQuotas, setQuota } from "./quotas.store.ts";
 import { quotaRecords, usageCounts } from "./tables.store.ts";

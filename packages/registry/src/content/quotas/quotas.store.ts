@@ -3,13 +3,13 @@
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { manifestLinks } from "../../content/manifests/manifest-records.ts";
-import { type ProjectName, projectOf } from "../../core/project-name.ts";
-import { createOutbox } from "../../events/outbox.ts";
-import { getGroups } from "../../meta/groups.ts";
-import { inProject } from "../../meta/keys.ts";
-import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { projectRecords } from "../projects/tables.store.ts";
+import { type ProjectName, projectOf } from "../../base/core/project-name.ts";
+import { createOutbox } from "../../base/events/outbox.ts";
+import { getGroups } from "../../base/meta/groups.ts";
+import { inProject } from "../../base/meta/keys.ts";
+import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
+import { projectRecords } from "../../base/settings/projects/tables.store.ts";
+import { manifestLinks } from "../manifests/manifest-records.ts";
 import { unlimitedBytes } from "./quota.core.ts";
 import { bytesIn } from "./quota-reservations.store.ts";
 import {

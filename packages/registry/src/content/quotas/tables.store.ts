@@ -1,13 +1,13 @@
 // The records of quotas, usage counts and reservations.
 
 import type { Transaction } from "@sampan/kv/txn";
-import { blobRecords } from "../../content/blobs/blob-records.ts";
-import type { ProjectName } from "../../core/project-name.ts";
-import { digest, fields, project, repository } from "../../meta/key-formats.ts";
-import { json, setting, table } from "../../meta/table.ts";
-import { scanRows } from "../../meta/table-scans.ts";
-import { plainText, varint } from "../../meta/value-formats.ts";
-import { projectRecords } from "../projects/tables.store.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { digest, fields, project, repository } from "../../base/meta/key-formats.ts";
+import { json, setting, table } from "../../base/meta/table.ts";
+import { scanRows } from "../../base/meta/table-scans.ts";
+import { plainText, varint } from "../../base/meta/value-formats.ts";
+import { projectRecords } from "../../base/settings/projects/tables.store.ts";
+import { blobRecords } from "../blobs/blob-records.ts";
 import type { Usage } from "./quota.core.ts";
 
 export interface QuotaRecord extends Usage {

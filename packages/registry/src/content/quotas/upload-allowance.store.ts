@@ -5,11 +5,11 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
-import { type Upload, uploadRecords } from "../../content/uploads/uploads.ts";
-import type { ProjectName } from "../../core/project-name.ts";
-import { blobBytesMax } from "../../distribution/uploads/upload.core.ts";
-import { runGrouped } from "../../meta/group-commit.ts";
-import type { CommitFailure } from "../../meta/outcome.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { runGrouped } from "../../base/meta/group-commit.ts";
+import type { CommitFailure } from "../../base/meta/outcome.ts";
+import { blobBytesMax } from "../distribution/uploads/upload.core.ts";
+import { type Upload, uploadRecords } from "../uploads/uploads.ts";
 import type { Usage } from "./quota.core.ts";
 import { type Grant, quotaRecords, uploadGrants } from "./tables.store.ts";
 import { decideGrant, type GrantRefusal, type GrantRequest } from "./upload-allowance.core.ts";

@@ -12,15 +12,15 @@
 import { assert, ok, type Result } from "@sampan/env";
 import { type Reader, readKeysMax, type Store } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import { blobRecords } from "../../content/blobs/blob-records.ts";
-import { manifestOutlines } from "../../content/manifests/content-records.ts";
-import { describedManifests, manifestLinks } from "../../content/manifests/manifest-records.ts";
-import type { ProjectName } from "../../core/project-name.ts";
-import { readBatch } from "../../meta/batch.ts";
-import { inProject, underAfter } from "../../meta/keys.ts";
-import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { projectRecords } from "../projects/tables.store.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { readBatch } from "../../base/meta/batch.ts";
+import { inProject, underAfter } from "../../base/meta/keys.ts";
+import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { projectRecords } from "../../base/settings/projects/tables.store.ts";
+import { blobRecords } from "../blobs/blob-records.ts";
+import { manifestOutlines } from "../manifests/content-records.ts";
+import { describedManifests, manifestLinks } from "../manifests/manifest-records.ts";
 import { isNamedIn } from "./quota-charge.store.ts";
 import { quotaRecords, usageCounts, usageRecords } from "./tables.store.ts";
 

@@ -4,11 +4,11 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import { transactionAgeMsMax } from "@sampan/kv/txn";
 import { strictStorm } from "@sampan/kv/txn/strict";
-import type { ProjectName } from "../../core/project-name.ts";
-import { createSequencer } from "../../events/sequencer.ts";
-import { runLoops } from "../../meta/loop-runner.ts";
-import { brokenInvariants, entriesOf } from "../../meta/testing/invariants.ts";
-import type { MetaWorld } from "../../meta/testing/meta-world.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { createSequencer } from "../../base/events/sequencer.ts";
+import { runLoops } from "../../base/meta/loop-runner.ts";
+import { brokenInvariants, entriesOf } from "../../base/meta/testing/invariants.ts";
+import type { MetaWorld } from "../../base/meta/testing/meta-world.ts";
 import {
   nowMs,
   overlapped,
@@ -20,8 +20,8 @@ import {
   uploadBlobs,
   value,
   withMeta,
-} from "../../meta/testing/meta-world.ts";
-import { createProject } from "../projects/project-creation.store.ts";
+} from "../../base/meta/testing/meta-world.ts";
+import { createProject } from "../../projects/lifecycle/project-creation.store.ts";
 import { unlimitedBytes } from "./quota.core.ts";
 import { readQuotas, setQuota } from "./quotas.store.ts";
 import { noteCount } from "./tables.store.ts";

@@ -3,11 +3,11 @@
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { withoutGenerated } from "../../content/manifests/lazy-copies.ts";
-import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
-import type { Cause } from "../../core/cause.ts";
-import { byManifest, repository } from "../../meta/key-formats.ts";
-import { json, table } from "../../meta/table.ts";
+import type { Cause } from "../../base/core/cause.ts";
+import { byManifest, repository } from "../../base/meta/key-formats.ts";
+import { json, table } from "../../base/meta/table.ts";
+import { withoutGenerated } from "../manifests/lazy-copies.ts";
+import type { ManifestOf } from "../manifests/manifest-records.ts";
 
 const pageSize = 1_000;
 

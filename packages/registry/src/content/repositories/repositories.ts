@@ -7,14 +7,14 @@
 
 import type { Range, Reader, Snapshot } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import type { ProjectName } from "../../core/project-name.ts";
-import type { RepositoryFilter } from "../../core/repository-limit.ts";
-import { repository } from "../../meta/key-formats.ts";
-import { inProject, underAfter } from "../../meta/keys.ts";
-import { RecordReader, RecordWriter, readable } from "../../meta/record-bytes.ts";
-import type { RecordState } from "../../meta/record-state.ts";
-import { live, readState, writeState } from "../../meta/record-state.ts";
-import { json, table } from "../../meta/table.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import type { RepositoryFilter } from "../../base/core/repository-limit.ts";
+import { repository } from "../../base/meta/key-formats.ts";
+import { inProject, underAfter } from "../../base/meta/keys.ts";
+import { RecordReader, RecordWriter, readable } from "../../base/meta/record-bytes.ts";
+import type { RecordState } from "../../base/meta/record-state.ts";
+import { live, readState, writeState } from "../../base/meta/record-state.ts";
+import { json, table } from "../../base/meta/table.ts";
 
 const repositoryVersion = 1;
 

@@ -10,33 +10,29 @@
 import { err, ok, type Result } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
+import { type ProjectName, projectOf } from "../../base/core/project-name.ts";
+import { createOutbox } from "../../base/events/outbox.ts";
+import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { reserveName } from "../../base/settings/projects/names.store.ts";
+import { findProject } from "../../base/settings/projects/projects.store.ts";
+import {
+  findImmutable,
+  readImmutableTags,
+  type TagImmutable,
+} from "../immutability/immutable-tags.store.ts";
+import { pullCounts, repositoryCaches } from "../pulls/tables.store.ts";
+import { keepDescription } from "../trash/entries/capture.store.ts";
+import { auditPurge } from "../trash/entries/purge.store.ts";
+import { importedRepositories } from "./imported.store.ts";
 import {
   anyRepositories,
   findRepository,
   type RepositoryRecord,
   repositoryDescriptions,
   repositoryRecords,
-} from "../../content/repositories/repositories.ts";
-import {
-  finishDeletion,
-  queueDeletion,
-  type RepositoryDeletion,
-} from "../../content/repositories/repository-removal.ts";
-import { type ProjectName, projectOf } from "../../core/project-name.ts";
-import { createOutbox } from "../../events/outbox.ts";
-import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import {
-  findImmutable,
-  readImmutableTags,
-  type TagImmutable,
-} from "../immutability/immutable-tags.store.ts";
-import { importedRepositories } from "../imported-content/tables.store.ts";
-import { pullCounts, repositoryCaches } from "../pulls/tables.store.ts";
-import { reserveName } from "../routing/names.store.ts";
-import { keepDescription } from "../trash/entries/capture.store.ts";
-import { auditPurge } from "../trash/entries/purge.store.ts";
-import { findProject } from "./projects.store.ts";
+} from "./repositories.ts";
+import { finishDeletion, queueDeletion, type RepositoryDeletion } from "./repository-removal.ts";
 
 export type RepositoryDeletionFailure = { readonly code: "repository-unknown" } | TagImmutable;
 

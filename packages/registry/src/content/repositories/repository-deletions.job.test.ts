@@ -5,22 +5,11 @@ import test from "node:test";
 import { createNodeEnv } from "@sampan/env/node";
 import type { Store } from "@sampan/kv/txn";
 import { strictStorm } from "@sampan/kv/txn/strict";
-import { createMemoryBlobs } from "../../blobs/memory.ts";
-import { findBlob } from "../../content/blobs/blob-links.ts";
-import { blobRecords } from "../../content/blobs/blob-records.ts";
-import { listManifests } from "../../content/manifests/manifests.ts";
-import {
-  advanceDeletion,
-  finishDeletion,
-  isBeingDeleted,
-} from "../../content/repositories/repository-removal.ts";
-import { createDeletionGate } from "../../distribution/deletion-gate.ts";
-import { afterDeletion } from "../../distribution/miss-handler.ts";
-import { worldTest } from "../../distribution/testing/registry-world.ts";
-import { outboxRows } from "../../events/tables.ts";
-import { check } from "../../management/testing/api-world.ts";
-import { runLoops } from "../../meta/loop-runner.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import { check } from "../../access/api/testing/api-world.ts";
+import { createMemoryBlobs } from "../../base/blobs/memory.ts";
+import { outboxRows } from "../../base/events/tables.ts";
+import { runLoops } from "../../base/meta/loop-runner.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
 import {
   app,
   by,
@@ -28,7 +17,7 @@ import {
   createTeam,
   team,
   usedBytes,
-} from "../../meta/testing/deletion-world.ts";
+} from "../../base/meta/testing/deletion-world.ts";
 import {
   digestOf,
   type MetaWorld,
@@ -40,14 +29,21 @@ import {
   uploadBlobs,
   value,
   withMeta,
-} from "../../meta/testing/meta-world.ts";
-import { createArtifactsFeature } from "../artifacts/index.ts";
-import { changeConfiguration } from "../configuration/configuration.store.ts";
+} from "../../base/meta/testing/meta-world.ts";
+import { changeConfiguration } from "../../base/settings/system/configuration.store.ts";
+import { deleteProject } from "../../projects/lifecycle/project-removal.store.ts";
+import { createArtifactsFeature } from "../artifacts/feature.ts";
+import { findBlob } from "../blobs/blob-links.ts";
+import { blobRecords } from "../blobs/blob-records.ts";
+import { createDeletionGate } from "../distribution/deletion-gate.ts";
+import { afterDeletion } from "../distribution/miss-handler.ts";
+import { worldTest } from "../distribution/testing/registry-world.ts";
 import { createCollector } from "../gc/collect.job.ts";
+import { listManifests } from "../manifests/manifests.ts";
 import { setQuota } from "../quotas/quotas.store.ts";
-import { deleteProject } from "./project-removal.store.ts";
 import { condemnRepository } from "./repository-deletion.store.ts";
 import { createDeletionLoop, startRepositoryDeletion } from "./repository-deletions.job.ts";
+import { advanceDeletion, finishDeletion, isBeingDeleted } from "./repository-removal.ts";
 
 const deletion = { repository: app, ...by };
 const image = (n: number) => testImage(`image ${n}`, { layers: ["shared"] });

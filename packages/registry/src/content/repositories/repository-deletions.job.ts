@@ -4,16 +4,16 @@
 import { type Env, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
+import { type Fail, type Loop, longRounds, loop } from "../../base/meta/loop.ts";
+import type { CommitFailure } from "../../base/meta/outcome.ts";
+import { isReadOnly } from "../../base/settings/system/configuration.store.ts";
+import { condemnRepository, type RepositoryDeletionFailure } from "./repository-deletion.store.ts";
 import {
   advanceDeletion,
   deletionNoticeMs,
   listDeletions,
   type RepositoryDeletion,
-} from "../../content/repositories/repository-removal.ts";
-import { type Fail, type Loop, longRounds, loop } from "../../meta/loop.ts";
-import type { CommitFailure } from "../../meta/outcome.ts";
-import { isReadOnly } from "../configuration/configuration.store.ts";
-import { condemnRepository, type RepositoryDeletionFailure } from "./repository-deletion.store.ts";
+} from "./repository-removal.ts";
 
 /** A request always does this many steps, so a small repository is emptied even under load. */
 const requestStepsMin = 4;

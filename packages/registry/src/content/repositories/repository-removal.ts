@@ -14,16 +14,13 @@ import { assert, ok } from "@sampan/env";
 import type { Range, Reader, Store, Transaction } from "@sampan/kv/txn";
 import { StoreError } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { type ProjectName, projectOf } from "../../core/project-name.ts";
-import { areCopies } from "../../features/imported-content/tables.store.ts";
-import { projectRecords } from "../../features/projects/tables.store.ts";
-import { noteCount, quotaRecords } from "../../features/quotas/tables.store.ts";
-import { hasTrash } from "../../features/trash/entries/capture.store.ts";
-import { inProject } from "../../meta/keys.ts";
-import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { isUnreadable, readable } from "../../meta/record-bytes.ts";
-import { live } from "../../meta/record-state.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import { type ProjectName, projectOf } from "../../base/core/project-name.ts";
+import { inProject } from "../../base/meta/keys.ts";
+import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
+import { isUnreadable, readable } from "../../base/meta/record-bytes.ts";
+import { live } from "../../base/meta/record-state.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { projectRecords } from "../../base/settings/projects/tables.store.ts";
 import { condemnLinksPage } from "../blobs/blob-links.ts";
 import {
   type DeletionRecord,
@@ -44,8 +41,11 @@ import {
 import { findOrigin } from "../manifests/lazy-copies.ts";
 import { manifestLinks } from "../manifests/manifest-records.ts";
 import { deleteManifestIn } from "../manifests/manifest-removal.ts";
+import { noteCount, quotaRecords } from "../quotas/tables.store.ts";
 import { blobLinks } from "../references.ts";
 import { hasSubject } from "../tags/accessory-tags.ts";
+import { hasTrash } from "../trash/entries/capture.store.ts";
+import { areCopies } from "./imported.store.ts";
 import { anyRepositories, decodeRepository, repositoryRecords } from "./repositories.ts";
 
 /**

@@ -5,25 +5,25 @@ import { parsePrintedDate } from "@sampan/env/parse";
 import type { Reader, Snapshot } from "@sampan/kv/txn";
 import { type Digest, parseTag, type RepositoryName } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
-import { manifestLinks, tagRecords } from "../../content/manifests/manifest-records.ts";
-import { authorize } from "../../management/authorization.ts";
-import { failed } from "../../management/failure.ts";
-import { type PageQuery, pagedReply, pageQuery } from "../../management/paging.ts";
-import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
-import { projectIn, read, route } from "../../management/route.ts";
-import { isoTime } from "../../management/time.ts";
+import { authorize } from "../../access/api/authorization.ts";
+import { failed } from "../../access/api/failure.ts";
+import { type PageQuery, pagedReply, pageQuery } from "../../access/api/paging.ts";
+import type { ApiReply, ApiRequest, Context } from "../../access/api/route.ts";
+import { projectIn, read, route } from "../../access/api/route.ts";
 import {
   arrayOf,
   changeCauseOf,
   type TagHistoryEntry,
   tagHistoryEntrySchema,
-} from "../../schema/index.ts";
+} from "../../base/schema/index.ts";
+import { isoTime } from "../../base/schema/time.ts";
 import {
   repositoryIn,
   repositoryParams,
   repositoryPath,
   tagParams,
 } from "../artifacts/path-params.api.ts";
+import { manifestLinks, tagRecords } from "../manifests/manifest-records.ts";
 import { pathOf } from "../trash/entries/keys.store.ts";
 import { findNewestEntry } from "../trash/entries/search.store.ts";
 import type { ProjectTag } from "./changes.store.ts";

@@ -2,10 +2,10 @@
 
 import type { Range, Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { tagRecords } from "../../content/manifests/manifest-records.ts";
-import { scanPages } from "../../meta/scan-pages.ts";
-import { oneSnapshot } from "../../meta/snapshot.ts";
-import type { TagHistoryEntry } from "../../schema/tag-history.ts";
+import { scanPages } from "../../base/meta/scan-pages.ts";
+import { oneSnapshot } from "../../base/meta/snapshot.ts";
+import type { TagHistoryEntry } from "../../base/schema/tag-history.ts";
+import { tagRecords } from "../manifests/manifest-records.ts";
 import { pathOf } from "../trash/entries/keys.store.ts";
 import { decodeChange, type ProjectTag, type StoredChange, tagChanges } from "./changes.store.ts";
 

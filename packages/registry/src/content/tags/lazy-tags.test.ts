@@ -15,7 +15,7 @@ import {
   uploadBlobs,
   value,
   withMeta,
-} from "../../meta/testing/meta-world.ts";
+} from "../../base/meta/testing/meta-world.ts";
 import { findOrigin, hasCopies } from "../manifests/lazy-copies.ts";
 import { putManifest } from "../manifests/manifest-push.ts";
 import { deleteManifest } from "../manifests/manifest-removal.ts";

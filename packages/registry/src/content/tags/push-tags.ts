@@ -4,20 +4,17 @@ import { isFuture } from "@sampan/env/deadlines";
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag, TagState } from "@sampan/oci/model";
 import { isNewerTagState, tagVersionAheadMsMax } from "@sampan/oci/model";
-import { byPush, type Cause } from "../../core/cause.ts";
-import {
-  readImmutableTags,
-  type TagImmutable,
-} from "../../features/immutability/immutable-tags.store.ts";
-import { projectRecords } from "../../features/projects/tables.store.ts";
-import { recordTagChange } from "../../features/tag-history/changes.store.ts";
-import type { Values } from "../../meta/groups.ts";
-import { readable } from "../../meta/record-bytes.ts";
+import { byPush, type Cause } from "../../base/core/cause.ts";
+import type { Values } from "../../base/meta/groups.ts";
+import { readable } from "../../base/meta/record-bytes.ts";
+import { projectRecords } from "../../base/settings/projects/tables.store.ts";
+import { readImmutableTags, type TagImmutable } from "../immutability/immutable-tags.store.ts";
 import { noteTagRemoval } from "../manifests/artifact-visibility.ts";
 import { manifestOutlines } from "../manifests/content-records.ts";
 import type { CopyOrigin } from "../manifests/lazy-copies.ts";
 import { type TagRecord, tagRecords } from "../manifests/manifest-records.ts";
 import { type CarriedTag, carriedTagOf, type WithOrigin } from "../manifests/push-origin.ts";
+import { recordTagChange } from "../tag-history/changes.store.ts";
 import { recordTagLoss } from "./accessory-tags.ts";
 import { baseTagOf, resolveLazyTag } from "./lazy-tags.ts";
 import { mergeStamps, type WriteStamp } from "./tag-ages.core.ts";

@@ -3,10 +3,10 @@
 
 import type { Transaction } from "@sampan/kv/txn";
 import type { RepositoryName, Tag } from "@sampan/oci/model";
-import { falling, fields, repository, tag } from "../../meta/key-formats.ts";
-import { oneSnapshot } from "../../meta/snapshot.ts";
-import { table } from "../../meta/table.ts";
-import { flag } from "../../meta/value-formats.ts";
+import { falling, fields, repository, tag } from "../../base/meta/key-formats.ts";
+import { oneSnapshot } from "../../base/meta/snapshot.ts";
+import { table } from "../../base/meta/table.ts";
+import { flag } from "../../base/meta/value-formats.ts";
 
 export interface TagRow {
   readonly repository: RepositoryName;

@@ -7,10 +7,10 @@
 
 import type { Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import { readBatch } from "../../meta/batch.ts";
-import { digest, fields, repository, tag } from "../../meta/key-formats.ts";
-import { RecordReader, RecordWriter } from "../../meta/record-bytes.ts";
-import { table } from "../../meta/table.ts";
+import { readBatch } from "../../base/meta/batch.ts";
+import { digest, fields, repository, tag } from "../../base/meta/key-formats.ts";
+import { RecordReader, RecordWriter } from "../../base/meta/record-bytes.ts";
+import { table } from "../../base/meta/table.ts";
 import { tagRecords } from "../manifests/manifest-records.ts";
 
 const pushedVersion = 1;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import type { ProjectName } from "../../core/project-name.ts";
-import { repository, tag, withMeta } from "../../meta/testing/meta-world.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { repository, tag, withMeta } from "../../base/meta/testing/meta-world.ts";
 import {
   bucketTombstonesMax,
   listTombstones,

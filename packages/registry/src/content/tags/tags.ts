@@ -2,9 +2,9 @@
 
 import type { Entry, JoinedKeys, Reader, Snapshot, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import { readable } from "../../meta/record-bytes.ts";
-import { scanPages } from "../../meta/scan-pages.ts";
-import { oneSnapshot } from "../../meta/snapshot.ts";
+import { readable } from "../../base/meta/record-bytes.ts";
+import { scanPages } from "../../base/meta/scan-pages.ts";
+import { oneSnapshot } from "../../base/meta/snapshot.ts";
 import { type TagRecord, tagRecords, tagsRange } from "../manifests/manifest-records.ts";
 import { countArtifacts } from "../manifests/push-times.ts";
 import { findRepository } from "../repositories/repositories.ts";

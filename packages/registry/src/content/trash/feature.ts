@@ -3,9 +3,9 @@
 import type { Env } from "@sampan/env";
 import { bindChecks } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
-import type { BlobStore } from "../../blobs/blobs.ts";
-import type { Feature } from "../../management/feature.ts";
-import { withDeps } from "../../management/route.ts";
+import type { Feature } from "../../access/api/feature.ts";
+import { withDeps } from "../../access/api/route.ts";
+import type { BlobStore } from "../../base/blobs/blobs.ts";
 import { entryRoutes } from "./entries/entries.api.ts";
 import { createDiskGuard } from "./space/disk-guard.ts";
 import type { SpaceDeps } from "./space/eviction.ts";

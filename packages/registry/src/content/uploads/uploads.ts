@@ -8,18 +8,18 @@ import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import type { BlobLocation } from "../../blobs/blobs.ts";
-import { projectOf } from "../../core/project-name.ts";
-import { quotaRecords } from "../../features/quotas/tables.store.ts";
-import { readBatch } from "../../meta/batch.ts";
-import { text } from "../../meta/key-formats.ts";
-import { underAfter } from "../../meta/keys.ts";
-import type { CommitFailure } from "../../meta/outcome.ts";
-import { runTransaction, unlessDone } from "../../meta/outcome.ts";
-import { readable } from "../../meta/record-bytes.ts";
-import { json, table } from "../../meta/table.ts";
+import type { BlobLocation } from "../../base/blobs/blobs.ts";
+import { projectOf } from "../../base/core/project-name.ts";
+import { readBatch } from "../../base/meta/batch.ts";
+import { text } from "../../base/meta/key-formats.ts";
+import { underAfter } from "../../base/meta/keys.ts";
+import type { CommitFailure } from "../../base/meta/outcome.ts";
+import { runTransaction, unlessDone } from "../../base/meta/outcome.ts";
+import { readable } from "../../base/meta/record-bytes.ts";
+import { json, table } from "../../base/meta/table.ts";
 import { locationOwners } from "../blobs/locations.ts";
 import { admissionKeys, type ProjectUnknown, refusalIn } from "../project-admission.ts";
+import { quotaRecords } from "../quotas/tables.store.ts";
 
 export interface Upload {
   /** A UUID. */

@@ -5,9 +5,9 @@ import { type TestContext, test } from "node:test";
 import { loadYaml } from "@sampan/env/parse/yaml";
 import { mediaTypes } from "@sampan/oci/model";
 import { type Content, content } from "@sampan/oci/testing";
+import { drainOutbox } from "../../access/api/testing/audit-entries.ts";
 import { helmTypePrefix } from "../../content/manifests/list-rows.ts";
-import { drainOutbox } from "../../management/testing/audit-entries.ts";
-import { adminLogin, openProxyWorld } from "../proxy-cache/testing/proxy-world.ts";
+import { adminLogin, openProxyWorld } from "../../remote/proxy-cache/testing/proxy-world.ts";
 import { parseChartFile, urlOf } from "./chart.core.ts";
 
 /** `team` is a private project. The archive of a chart holds the name of its repository. */

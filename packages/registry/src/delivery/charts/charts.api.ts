@@ -11,15 +11,15 @@ import {
   type RepositoryName,
   uncountedHeader,
 } from "@sampan/oci/model";
-import type { BlobStore } from "../../blobs/blobs.ts";
-import { streamBlobBody } from "../../blobs/body-stream.ts";
-import { readBlobBody } from "../../blobs/whole-body.ts";
-import type { PullFor } from "../../distribution/local/pulls.ts";
-import { type Reply, replyHeader } from "../../distribution/reply.ts";
-import { authorize } from "../../management/authorization.ts";
-import { failed, unauthorized } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
-import type { ListIndex } from "../artifacts/list-index/list-index.job.ts";
+import { authorize } from "../../access/api/authorization.ts";
+import { failed, unauthorized } from "../../access/api/failure.ts";
+import type { ApiReply, ApiRequest, Context } from "../../access/api/route.ts";
+import type { BlobStore } from "../../base/blobs/blobs.ts";
+import { streamBlobBody } from "../../base/blobs/body-stream.ts";
+import { readBlobBody } from "../../base/blobs/whole-body.ts";
+import type { ListIndex } from "../../content/artifacts/list-index/list-index.job.ts";
+import type { PullFor } from "../../content/distribution/local/pulls.ts";
+import { type Reply, replyHeader } from "../../content/distribution/reply.ts";
 import { type ChartFile, chartBlobsOf, parseChartFile } from "./chart.core.ts";
 import { createChartIndex } from "./chart-index.api.ts";
 

@@ -2,6 +2,9 @@
 
 import type { Range, Reader, Snapshot } from "@sampan/kv/txn";
 import type { RepositoryName, Tag } from "@sampan/oci/model";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { inProject, underAfter } from "../../base/meta/keys.ts";
+import { readable } from "../../base/meta/record-bytes.ts";
 import { chartRows, isChart } from "../../content/manifests/list-rows.ts";
 import {
   describedManifests,
@@ -11,9 +14,6 @@ import {
 import type { ListedManifest } from "../../content/manifests/manifests.ts";
 import { findRepository, listRepositoryNames } from "../../content/repositories/repositories.ts";
 import { listTagsOf } from "../../content/tags/tags.ts";
-import type { ProjectName } from "../../core/project-name.ts";
-import { inProject, underAfter } from "../../meta/keys.ts";
-import { readable } from "../../meta/record-bytes.ts";
 import { versionOf } from "./chart.core.ts";
 
 export interface Page<Item> {

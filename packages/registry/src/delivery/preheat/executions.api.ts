@@ -2,16 +2,15 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { XStatic } from "typebox/schema";
-import { listExecutions, listTasks, stopExecution } from "../../jobs/executions.ts";
-import { type Execution, jobExecutions, type Task } from "../../jobs/records.store.ts";
-import { readLog } from "../../jobs/runs.ts";
-import { viaRoute } from "../../management/audit-state.ts";
-import { commitFailed, failed } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
-import { read, reply, route } from "../../management/route.ts";
-import { requestActor } from "../../management/system-job.ts";
-import { isoTime } from "../../management/time.ts";
-import { isSequenceNumber } from "../../meta/settings.ts";
+import { viaRoute } from "../../access/api/audit-state.ts";
+import { commitFailed, failed } from "../../access/api/failure.ts";
+import type { ApiReply, ApiRequest, Context } from "../../access/api/route.ts";
+import { read, reply, route } from "../../access/api/route.ts";
+import { requestActor } from "../../access/api/system-job.ts";
+import { listExecutions, listTasks, stopExecution } from "../../base/jobs/executions.ts";
+import { type Execution, jobExecutions, type Task } from "../../base/jobs/records.store.ts";
+import { readLog } from "../../base/jobs/runs.ts";
+import { isSequenceNumber } from "../../base/meta/settings.ts";
 import {
   type ApiPreheatExecution,
   type ApiPreheatTask,
@@ -19,7 +18,8 @@ import {
   preheatExecutionSchema,
   preheatTaskSchema,
   stopPreheatSchema,
-} from "../../schema/index.ts";
+} from "../../base/schema/index.ts";
+import { isoTime } from "../../base/schema/time.ts";
 import { policyIn, policyParams, policyPath } from "./policies.api.ts";
 import { preheatJob, vendorOf } from "./records.store.ts";
 import { listQuery, listReply } from "./replies.api.ts";

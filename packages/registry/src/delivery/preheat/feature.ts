@@ -2,11 +2,11 @@
 
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { PullCheck } from "../../auth/permissions/pull-check.ts";
-import type { BlobStore } from "../../blobs/blobs.ts";
+import type { Feature } from "../../access/api/feature.ts";
+import { withDeps } from "../../access/api/route.ts";
+import type { BlobStore } from "../../base/blobs/blobs.ts";
+import type { PullCheck } from "../../content/distribution/pull-check.ts";
 import { createManifestKinds } from "../../content/manifests/manifest-kinds.ts";
-import type { Feature } from "../../management/feature.ts";
-import { withDeps } from "../../management/route.ts";
 import { executionRoutes } from "./executions.api.ts";
 import { instanceRoutes } from "./instances.api.ts";
 import { policyRoutes } from "./policies.api.ts";

@@ -2,11 +2,12 @@
 
 import { err, IoError, ok, type Result } from "@sampan/env";
 import type { XStatic } from "typebox/schema";
-import { viaRoute } from "../../management/audit-state.ts";
-import { commitFailed, failed } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Audit, Context } from "../../management/route.ts";
-import { projectParams, read, reply, route } from "../../management/route.ts";
-import { requestActor } from "../../management/system-job.ts";
+import { viaRoute } from "../../access/api/audit-state.ts";
+import { commitFailed, failed } from "../../access/api/failure.ts";
+import type { ApiReply, ApiRequest, Audit, Context } from "../../access/api/route.ts";
+import { projectParams, read, reply, route } from "../../access/api/route.ts";
+import { requestActor } from "../../access/api/system-job.ts";
+import { sealSecret } from "../../access/keys/sealed-secrets.ts";
 import {
   type ApiPreheatInstance,
   type ApiPreheatInstanceRequest,
@@ -15,8 +16,7 @@ import {
   preheatInstanceSchema,
   preheatProviderSchema,
   preheatVendorSchema,
-} from "../../schema/index.ts";
-import { sealSecret } from "../keys/sealed-secrets.ts";
+} from "../../base/schema/index.ts";
 import { type Connection, createExternalProvider } from "./external-provider.ts";
 import {
   builtIn,

@@ -2,22 +2,22 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { XStatic } from "typebox/schema";
-import { actorOf } from "../../auth/auth.ts";
-import { findRuleProblem, hasSameSelectors } from "../../content/tags/rule-matches.ts";
-import { viaRoute } from "../../management/audit-state.ts";
-import { failed } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Audit, Context } from "../../management/route.ts";
-import { projectIn, projectParams, read, reply, route } from "../../management/route.ts";
-import { requestActor } from "../../management/system-job.ts";
-import { isoTime } from "../../management/time.ts";
+import { viaRoute } from "../../access/api/audit-state.ts";
+import { failed } from "../../access/api/failure.ts";
+import type { ApiReply, ApiRequest, Audit, Context } from "../../access/api/route.ts";
+import { projectIn, projectParams, read, reply, route } from "../../access/api/route.ts";
+import { requestActor } from "../../access/api/system-job.ts";
+import { actorOf } from "../../access/auth/auth.ts";
 import {
   type ApiPreheatPolicy,
   type ApiPreheatPolicyRequest,
   arrayOf,
   preheatPolicyRequestSchema,
   preheatPolicySchema,
-} from "../../schema/index.ts";
-import { storesNothing } from "../routing/virtual.core.ts";
+} from "../../base/schema/index.ts";
+import { isoTime } from "../../base/schema/time.ts";
+import { storesNothing } from "../../base/settings/projects/virtual.core.ts";
+import { findRuleProblem, hasSameSelectors } from "../../content/tags/rule-matches.ts";
 import { type Instance, nameProblem } from "./instance.core.ts";
 import type { PreheatDeps } from "./open-provider.ts";
 import { deletePolicy, savePolicy } from "./policies.ts";

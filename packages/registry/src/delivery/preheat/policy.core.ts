@@ -2,8 +2,8 @@
 
 import type { Result } from "@sampan/env";
 import { isObject, tryParseJson } from "@sampan/env/parse";
-import type { ProjectName } from "../../core/project-name.ts";
-import { parseSelector } from "../../core/selector.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { parseSelector } from "../../base/core/selector.ts";
 import { invalid } from "./instance.core.ts";
 
 export type Trigger =

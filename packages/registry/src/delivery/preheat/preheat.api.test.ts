@@ -4,12 +4,12 @@ import { deepEqual, doesNotMatch, equal, match, ok } from "node:assert/strict";
 import test from "node:test";
 import type { Digest } from "@sampan/oci/model";
 import { buildModel } from "@sampan/oci/testing";
-import { listExecutions } from "../../jobs/executions.ts";
-import { jobSchedules } from "../../jobs/records.store.ts";
-import { beginScheduled, listSchedules } from "../../jobs/schedules.ts";
-import { runTransaction } from "../../meta/outcome.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { attachCopy } from "../lazy-pull/testing/attach-copy.ts";
+import { listExecutions } from "../../base/jobs/executions.ts";
+import { jobSchedules } from "../../base/jobs/records.store.ts";
+import { beginScheduled, listSchedules } from "../../base/jobs/schedules.ts";
+import { runTransaction } from "../../base/meta/outcome.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { attachCopy } from "../../content/lazy-pull/testing/attach-copy.ts";
 import { listPolicies, preheatJob, preheatPolicies, scheduleJob } from "./records.store.ts";
 import { instances, policies, startWorld } from "./testing/preheat-world.ts";
 

@@ -1,15 +1,15 @@
 // The records of preheating. Executions and tasks are those of the shared job queue.
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
-import { cursors } from "../../events/cursors.ts";
-import type { EventBody } from "../../events/event.ts";
-import { createOutbox } from "../../events/outbox.ts";
-import { deleteSchedule } from "../../jobs/records.store.ts";
-import { fields, single, u32 } from "../../meta/key-formats.ts";
-import { isSequenceNumber } from "../../meta/settings.ts";
-import { empty, json, type Repair, table } from "../../meta/table.ts";
-import { type ListOptions, listValues } from "../../meta/table-scans.ts";
-import { projectIds } from "../projects/tables.store.ts";
+import { cursors } from "../../base/events/cursors.ts";
+import type { EventBody } from "../../base/events/event.ts";
+import { createOutbox } from "../../base/events/outbox.ts";
+import { deleteSchedule } from "../../base/jobs/records.store.ts";
+import { fields, single, u32 } from "../../base/meta/key-formats.ts";
+import { isSequenceNumber } from "../../base/meta/settings.ts";
+import { empty, json, type Repair, table } from "../../base/meta/table.ts";
+import { type ListOptions, listValues } from "../../base/meta/table-scans.ts";
+import { projectIds } from "../../base/settings/projects/tables.store.ts";
 import { builtIn, type Instance } from "./instance.core.ts";
 import type { Policy } from "./policy.core.ts";
 

@@ -1,11 +1,11 @@
 // The responses that the preheat routes share.
 
 import type { Result } from "@sampan/env";
-import { commitFailed, failed } from "../../management/failure.ts";
-import { comparatorOf, matcherOf, parseFilter } from "../../management/filter.ts";
-import { type PageQuery, pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
-import type { ApiReply, ApiRequest, ListReply } from "../../management/route.ts";
-import type { CommitFailure } from "../../meta/outcome.ts";
+import { commitFailed, failed } from "../../access/api/failure.ts";
+import { comparatorOf, matcherOf, parseFilter } from "../../access/api/filter.ts";
+import { type PageQuery, pagedReply, pageOf, pageQuery } from "../../access/api/paging.ts";
+import type { ApiReply, ApiRequest, ListReply } from "../../access/api/route.ts";
+import type { CommitFailure } from "../../base/meta/outcome.ts";
 import type { PreheatFailure } from "./records.store.ts";
 
 export const listQuery = {

@@ -2,21 +2,21 @@
 
 import type { Reader, Snapshot } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import type { PullCheck } from "../../auth/permissions/pull-check.ts";
-import { preheatUser } from "../../auth/tokens/preheat-credential.ts";
+import { preheatUser } from "../../access/auth/tokens/preheat-credential.ts";
+import { effectiveProject } from "../../base/settings/policies/policy.store.ts";
+import type { Project } from "../../base/settings/projects/projects.store.ts";
+import type { PullCheck } from "../../content/distribution/pull-check.ts";
 import type { ManifestKinds } from "../../content/manifests/manifest-kinds.ts";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { listManifests, statManifest } from "../../content/manifests/manifests.ts";
 import { listRepositoryNames } from "../../content/repositories/repositories.ts";
 import { lazyTagOf, resolveLazyTag } from "../../content/tags/lazy-tags.ts";
-import type { Project } from "../projects/projects.store.ts";
 import {
   compileFilters,
   type Filters,
   subjectOfTag,
-} from "../replication/policies/filters.core.ts";
-import { readArtifact } from "../replication/transfer/local-source.store.ts";
-import { effectiveProject } from "../system-policy/policy.store.ts";
+} from "../../remote/replication/policies/filters.core.ts";
+import { readArtifact } from "../../remote/replication/transfer/local-source.store.ts";
 import { type Policy, selectsModels } from "./policy.core.ts";
 
 export interface Image extends ManifestOf {

@@ -1,9 +1,9 @@
 // Deletes the executions, tasks and logs of a deleted preheat policy.
 
 import type { Store } from "@sampan/kv/txn";
-import { listExecutions, sweepExecutions } from "../../jobs/executions.ts";
-import type { JobKind } from "../../jobs/job-kind.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import { listExecutions, sweepExecutions } from "../../base/jobs/executions.ts";
+import type { JobKind } from "../../base/jobs/job-kind.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
 import { preheatJob, scheduleJob, sweepJob } from "./records.store.ts";
 
 export function createSweepJob(store: Store): JobKind {

@@ -3,15 +3,12 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Snapshot } from "@sampan/kv/txn";
-import { copyChangeIn } from "../../content/manifests/copy-events.ts";
-import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
-import { findRuleProblem } from "../../content/tags/rule-matches.ts";
 import {
   consumersOfTable,
   type EventConsumer,
   type EventConsumerGroup,
-} from "../../events/consumer.ts";
-import type { LogEvent } from "../../events/event.ts";
+} from "../../base/events/consumer.ts";
+import type { LogEvent } from "../../base/events/event.ts";
 import {
   addExecution,
   type ExecutionRequest,
@@ -19,14 +16,17 @@ import {
   startExecution,
   sweepExecutions,
   tasksMax,
-} from "../../jobs/executions.ts";
-import type { JobKind } from "../../jobs/job-kind.ts";
-import { isFinal } from "../../jobs/jobs.core.ts";
-import type { Execution, Trigger } from "../../jobs/records.store.ts";
-import type { CommitFailure } from "../../meta/outcome.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { findProjectById } from "../projects/projects.store.ts";
-import { labelledArtifact } from "../replication/workers/consumer.ts";
+} from "../../base/jobs/executions.ts";
+import type { JobKind } from "../../base/jobs/job-kind.ts";
+import { isFinal } from "../../base/jobs/jobs.core.ts";
+import type { Execution, Trigger } from "../../base/jobs/records.store.ts";
+import type { CommitFailure } from "../../base/meta/outcome.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { findProjectById } from "../../base/settings/projects/projects.store.ts";
+import { copyChangeIn } from "../../content/manifests/copy-events.ts";
+import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
+import { findRuleProblem } from "../../content/tags/rule-matches.ts";
+import { labelledArtifact } from "../../remote/replication/workers/consumer.ts";
 import { isEnabled, type PreheatDeps, whyDisabled } from "./open-provider.ts";
 import { followsEvents, type Policy, selectorsOf } from "./policy.core.ts";
 import {

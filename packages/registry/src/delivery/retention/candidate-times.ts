@@ -1,10 +1,10 @@
-// The times of an artifact at both ends of what a wrong clock allows (meta/ages/ages.ts).
+// The times of an artifact at both ends of what a wrong clock allows (base/meta/ages/ages.ts).
 
-import type { Ages } from "../../meta/ages/ages.ts";
-import { sparedMs } from "../trash/restore/restored.store.ts";
-import type { Candidate } from "./candidate.core.ts";
+import type { Ages } from "../../base/meta/ages/ages.ts";
+import type { Candidate } from "../../content/artifacts/candidates/candidate.core.ts";
+import { withTimes } from "../../content/artifacts/candidates/latest-times.ts";
+import { sparedMs } from "../../content/trash/restored.store.ts";
 import type { Item } from "./evaluation.core.ts";
-import { withTimes } from "./latest-times.ts";
 
 /** These times decide whether it displaces others. */
 export function atEarliest(ages: Ages, candidate: Candidate): Candidate {

@@ -1,12 +1,10 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { strictStorm } from "@sampan/kv/txn/strict";
-import { countArtifacts } from "../../content/manifests/push-times.ts";
-import { listTagsOf } from "../../content/tags/tags.ts";
-import { outboxRows } from "../../events/tables.ts";
-import { listExecutions, stopExecution } from "../../jobs/executions.ts";
-import { type JobWorld, withJobs } from "../../jobs/testing/job-world.ts";
-import { brokenInvariants } from "../../meta/testing/invariants.ts";
+import { outboxRows } from "../../base/events/tables.ts";
+import { listExecutions, stopExecution } from "../../base/jobs/executions.ts";
+import { type JobWorld, withJobs } from "../../base/jobs/testing/job-world.ts";
+import { brokenInvariants } from "../../base/meta/testing/invariants.ts";
 import {
   type MetaWorld,
   overlapped,
@@ -16,16 +14,21 @@ import {
   testIndex,
   value,
   withMeta,
-} from "../../meta/testing/meta-world.ts";
-import { changeConfiguration } from "../configuration/configuration.store.ts";
-import { addArtifactLabel, removeArtifactLabel } from "../labels/artifact-labels.store.ts";
-import { createLabel } from "../labels/labels.store.ts";
-import { createProject } from "../projects/project-creation.store.ts";
-import { deleteProject } from "../projects/project-removal.store.ts";
-import { deleteRepository } from "../projects/repository-deletion.store.ts";
-import { addPulls } from "../pulls/pulls.store.ts";
-import { changeSystemPolicy } from "../system-policy/policy.store.ts";
-import { createRetentionFeature } from "./index.ts";
+} from "../../base/meta/testing/meta-world.ts";
+import { changeSystemPolicy } from "../../base/settings/policies/policy.store.ts";
+import { changeConfiguration } from "../../base/settings/system/configuration.store.ts";
+import {
+  addArtifactLabel,
+  removeArtifactLabel,
+} from "../../content/labels/artifact-labels.store.ts";
+import { createLabel } from "../../content/labels/labels.store.ts";
+import { countArtifacts } from "../../content/manifests/push-times.ts";
+import { addPulls } from "../../content/pulls/pulls.store.ts";
+import { deleteRepository } from "../../content/repositories/repository-deletion.store.ts";
+import { listTagsOf } from "../../content/tags/tags.ts";
+import { createProject } from "../../projects/lifecycle/project-creation.store.ts";
+import { deleteProject } from "../../projects/lifecycle/project-removal.store.ts";
+import { createRetentionFeature } from "./feature.ts";
 import { createProjectCleanup, startRun } from "./policies.ts";
 import { type Counts, findPolicy, pageTasks, vendorOf } from "./records.store.ts";
 import { parseRules } from "./rules.api.ts";

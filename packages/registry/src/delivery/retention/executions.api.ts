@@ -1,16 +1,15 @@
 // Harbor's routes for the executions of a retention policy, their tasks and the tasks' logs.
 
 import type { XStatic } from "typebox/schema";
-import { listExecutions, stopExecution } from "../../jobs/executions.ts";
-import { type Execution, jobExecutions } from "../../jobs/records.store.ts";
-import { commitFailed, failed } from "../../management/failure.ts";
-import { type PageQuery, pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
-import type { ApiReply, ApiRequest, Context, ListReply } from "../../management/route.ts";
-import { read, reply, route } from "../../management/route.ts";
-import { requestActor } from "../../management/system-job.ts";
-import { isoTime } from "../../management/time.ts";
-import { isSequenceNumber } from "../../meta/settings.ts";
-import { pathParams } from "../../schema/api.ts";
+import { commitFailed, failed } from "../../access/api/failure.ts";
+import { type PageQuery, pagedReply, pageOf, pageQuery } from "../../access/api/paging.ts";
+import type { ApiReply, ApiRequest, Context, ListReply } from "../../access/api/route.ts";
+import { read, reply, route } from "../../access/api/route.ts";
+import { requestActor } from "../../access/api/system-job.ts";
+import { listExecutions, stopExecution } from "../../base/jobs/executions.ts";
+import { type Execution, jobExecutions } from "../../base/jobs/records.store.ts";
+import { isSequenceNumber } from "../../base/meta/settings.ts";
+import { pathParams } from "../../base/schema/api.ts";
 import {
   type ApiRetentionExecution,
   type ApiRetentionTask,
@@ -19,7 +18,8 @@ import {
   retentionTaskSchema,
   startRetentionSchema,
   stopRetentionSchema,
-} from "../../schema/index.ts";
+} from "../../base/schema/index.ts";
+import { isoTime } from "../../base/schema/time.ts";
 import {
   type PolicyParams,
   policyParams,

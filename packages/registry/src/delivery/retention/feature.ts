@@ -2,11 +2,11 @@
 
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
+import type { Feature } from "../../access/api/feature.ts";
+import { withDeps } from "../../access/api/route.ts";
+import type { JobKind } from "../../base/jobs/job-kind.ts";
 import type { OpenLocalRepository } from "../../content/repositories/local-repository.ts";
-import type { JobKind } from "../../jobs/job-kind.ts";
-import type { Feature } from "../../management/feature.ts";
-import { withDeps } from "../../management/route.ts";
-import type { Connect } from "../registries/connection.ts";
+import type { Connect } from "../../remote/registries/connection.ts";
 import { executionRoutes } from "./executions.api.ts";
 import { policyRoutes } from "./policies.api.ts";
 import { createProjectCleanup } from "./policies.ts";

@@ -4,15 +4,16 @@
 import { type Env, trustedTime } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { Ages } from "../../meta/ages/ages.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { readImmutableTags } from "../immutability/immutable-tags.store.ts";
-import { listKnownCaches } from "../pulls/caches.store.ts";
-import { readPullLoss } from "../pulls/counters.store.ts";
-import type { Rule } from "../system-policy/rules.core.ts";
-import type { Candidate } from "./candidate.core.ts";
+import { Ages } from "../../base/meta/ages/ages.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import type { Rule } from "../../base/settings/policies/rules.core.ts";
+import type { Candidate } from "../../content/artifacts/candidates/candidate.core.ts";
+import { listCandidates } from "../../content/artifacts/candidates/candidates.store.ts";
+import { atLatest } from "../../content/artifacts/candidates/latest-times.ts";
+import { readImmutableTags } from "../../content/immutability/immutable-tags.store.ts";
+import { listKnownCaches } from "../../content/pulls/caches.store.ts";
+import { readPullLoss } from "../../content/pulls/counters.store.ts";
 import { atEarliest } from "./candidate-times.ts";
-import { listCandidates } from "./candidates.store.ts";
 import {
   dependsOnPulls,
   explainExpiry,
@@ -24,7 +25,6 @@ import {
   selectorOf,
 } from "./evaluation.core.ts";
 import { readExpiry } from "./expiry.ts";
-import { atLatest } from "./latest-times.ts";
 import { PackedPages } from "./packed-pages.core.ts";
 import { labelNamesOf, type PolicyFields } from "./policy.core.ts";
 import type { Removal } from "./removal.ts";

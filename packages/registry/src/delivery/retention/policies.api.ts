@@ -2,30 +2,30 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { XStatic } from "typebox/schema";
-import type { OpenLocalRepository } from "../../content/repositories/local-repository.ts";
-import { jobSchedules } from "../../jobs/records.store.ts";
-import { viaRoute } from "../../management/audit-state.ts";
-import { authorize } from "../../management/authorization.ts";
-import { commitFailed, failed } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Audit, Context } from "../../management/route.ts";
-import { read, reply, route } from "../../management/route.ts";
-import { requestActor } from "../../management/system-job.ts";
-import { isoTime } from "../../management/time.ts";
-import { withWarnings } from "../../management/unapplied.ts";
-import type { CommitFailure } from "../../meta/outcome.ts";
-import { pathParams } from "../../schema/api.ts";
+import { viaRoute } from "../../access/api/audit-state.ts";
+import { authorize } from "../../access/api/authorization.ts";
+import { commitFailed, failed } from "../../access/api/failure.ts";
+import type { ApiReply, ApiRequest, Audit, Context } from "../../access/api/route.ts";
+import { read, reply, route } from "../../access/api/route.ts";
+import { requestActor } from "../../access/api/system-job.ts";
+import { withWarnings } from "../../access/api/unapplied.ts";
+import { jobSchedules } from "../../base/jobs/records.store.ts";
+import type { CommitFailure } from "../../base/meta/outcome.ts";
+import { pathParams } from "../../base/schema/api.ts";
 import type {
   ApiRetentionMetadata,
   ApiRetentionPolicy,
   ApiSavedRetention,
-} from "../../schema/index.ts";
+} from "../../base/schema/index.ts";
 import {
   retentionMetadataSchema,
   retentionPolicySchema,
   retentionTemplates,
   savedRetentionSchema,
   withStoredVersions,
-} from "../../schema/index.ts";
+} from "../../base/schema/index.ts";
+import { isoTime } from "../../base/schema/time.ts";
+import type { OpenLocalRepository } from "../../content/repositories/local-repository.ts";
 import { withEmptied } from "./emptied.api.ts";
 import {
   deletePolicy,

@@ -4,17 +4,21 @@
 import { isDeepStrictEqual } from "node:util";
 import { type Env, err, ok, type Result } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
-import type { Actor } from "../../events/actor.ts";
-import type { EventConsumer } from "../../events/consumer.ts";
-import { createOutbox } from "../../events/outbox.ts";
-import { addExecution, lineUpForJobNumbers, listExecutions } from "../../jobs/executions.ts";
-import { isFinal } from "../../jobs/jobs.core.ts";
-import { deleteSchedule } from "../../jobs/records.store.ts";
-import { checkCron, writeSchedule } from "../../jobs/schedules.ts";
-import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { lineUpForNumber } from "../../meta/settings.ts";
-import { idSequences, takeId } from "../imported-ids/ids.store.ts";
-import { findProjectById, type Project, putProjectMetadata } from "../projects/projects.store.ts";
+import type { Actor } from "../../base/events/actor.ts";
+import type { EventConsumer } from "../../base/events/consumer.ts";
+import { createOutbox } from "../../base/events/outbox.ts";
+import { addExecution, lineUpForJobNumbers, listExecutions } from "../../base/jobs/executions.ts";
+import { isFinal } from "../../base/jobs/jobs.core.ts";
+import { deleteSchedule } from "../../base/jobs/records.store.ts";
+import { checkCron, writeSchedule } from "../../base/jobs/schedules.ts";
+import { idSequences, takeId } from "../../base/meta/imported-ids.store.ts";
+import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
+import { lineUpForNumber } from "../../base/meta/settings.ts";
+import {
+  findProjectById,
+  type Project,
+  putProjectMetadata,
+} from "../../base/settings/projects/projects.store.ts";
 import type { Policy, PolicyFields } from "./policy.core.ts";
 import {
   findPolicy,

@@ -3,19 +3,22 @@
 
 import type { Digest } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
-import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
-import { read, reply, route } from "../../management/route.ts";
-import { Ages } from "../../meta/ages/ages.ts";
-import { type ApiPullTimes, askedSitesMax, pullTimesSchema } from "../../schema/index.ts";
+import type { ApiReply, ApiRequest, Context } from "../../access/api/route.ts";
+import { read, reply, route } from "../../access/api/route.ts";
+import { Ages } from "../../base/meta/ages/ages.ts";
+import { type ApiPullTimes, askedSitesMax, pullTimesSchema } from "../../base/schema/index.ts";
+import {
+  type CandidatePage,
+  listCandidates,
+} from "../../content/artifacts/candidates/candidates.store.ts";
+import { atLatest } from "../../content/artifacts/candidates/latest-times.ts";
 import {
   type RepositoryParams,
   repositoryParams,
   repositoryPath,
   resolveRepository,
-} from "../artifacts/path-params.api.ts";
-import type { Connect } from "../registries/connection.ts";
-import { type CandidatePage, listCandidates } from "./candidates.store.ts";
-import { atLatest } from "./latest-times.ts";
+} from "../../content/artifacts/path-params.api.ts";
+import type { Connect } from "../../remote/registries/connection.ts";
 import { createReplicaPulls } from "./replica-pulls.ts";
 
 interface Deps {

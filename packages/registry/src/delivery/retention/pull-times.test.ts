@@ -4,18 +4,18 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import { IoError } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { runLoops } from "../../meta/loop-runner.ts";
+import { runLoops } from "../../base/meta/loop-runner.ts";
 import {
   type MetaWorld,
   overlapped,
   repository,
   testImage,
   withMeta,
-} from "../../meta/testing/meta-world.ts";
-import { isBackedUp } from "../backup/backed-up.store.ts";
-import { readPullLoss } from "../pulls/counters.store.ts";
-import { createPullCounter, type PullCounter } from "../pulls/pulls.job.ts";
-import { earlierLosses, pullCounters } from "../pulls/tables.store.ts";
+} from "../../base/meta/testing/meta-world.ts";
+import { readPullLoss } from "../../content/pulls/counters.store.ts";
+import { createPullCounter, type PullCounter } from "../../content/pulls/pulls.job.ts";
+import { earlierLosses, pullCounters } from "../../content/pulls/tables.store.ts";
+import { isBackedUp } from "../../recovery/backup/backed-up.store.ts";
 import { dayMs, exists, pushAt, ruleOf, runPolicy, setPolicy } from "./testing/retention-world.ts";
 
 const app = repository("library/app");

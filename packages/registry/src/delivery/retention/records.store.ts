@@ -5,14 +5,14 @@
 
 import type { Range, Reader, Snapshot } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import type { EventBody } from "../../events/event.ts";
-import { deleteSchedule } from "../../jobs/records.store.ts";
-import { fields, u32 } from "../../meta/key-formats.ts";
-import { isSequenceNumber } from "../../meta/settings.ts";
-import { json, type Repair, table } from "../../meta/table.ts";
-import { findRow, scanValues } from "../../meta/table-scans.ts";
-import { plainText } from "../../meta/value-formats.ts";
-import { projectRecords } from "../projects/tables.store.ts";
+import type { EventBody } from "../../base/events/event.ts";
+import { deleteSchedule } from "../../base/jobs/records.store.ts";
+import { fields, u32 } from "../../base/meta/key-formats.ts";
+import { isSequenceNumber } from "../../base/meta/settings.ts";
+import { json, type Repair, table } from "../../base/meta/table.ts";
+import { findRow, scanValues } from "../../base/meta/table-scans.ts";
+import { plainText } from "../../base/meta/value-formats.ts";
+import { projectRecords } from "../../base/settings/projects/tables.store.ts";
 import type { Policy } from "./policy.core.ts";
 
 export const retentionJob = "RETENTION";

@@ -2,10 +2,8 @@
 
 import assert from "node:assert/strict";
 import { fuzz } from "@sampan/oci/testing/fuzz";
-import { listManifests } from "../../content/manifests/manifests.ts";
-import { listTagsOf } from "../../content/tags/tags.ts";
-import { blobBytes } from "../../meta/testing/deletion-world.ts";
-import { brokenInvariants } from "../../meta/testing/invariants.ts";
+import { blobBytes } from "../../base/meta/testing/deletion-world.ts";
+import { brokenInvariants } from "../../base/meta/testing/invariants.ts";
 import {
   type MetaWorld,
   repository,
@@ -13,10 +11,12 @@ import {
   testIndex,
   value,
   withMeta,
-} from "../../meta/testing/meta-world.ts";
-import { type ApiRetentionRule, retentionTemplates } from "../../schema/index.ts";
-import { createImmutableRule } from "../immutability/immutable-tags.store.ts";
-import { addPulls } from "../pulls/pulls.store.ts";
+} from "../../base/meta/testing/meta-world.ts";
+import { type ApiRetentionRule, retentionTemplates } from "../../base/schema/index.ts";
+import { createImmutableRule } from "../../content/immutability/immutable-tags.store.ts";
+import { listManifests } from "../../content/manifests/manifests.ts";
+import { addPulls } from "../../content/pulls/pulls.store.ts";
+import { listTagsOf } from "../../content/tags/tags.ts";
 import { applyReference, type Scenario, type Stored } from "./testing/reference.ts";
 import { dayMs, library, pushAt, runPolicy, setPolicy } from "./testing/retention-world.ts";
 

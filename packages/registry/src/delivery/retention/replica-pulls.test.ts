@@ -3,14 +3,14 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { RepositoryName } from "@sampan/oci/model";
-import { createConnect } from "../registries/connection.ts";
+import { createConnect } from "../../remote/registries/connection.ts";
 import {
   caughtUp,
   openPlainPeer,
   openSite,
   type Site,
   until,
-} from "../replication/testing/sites.ts";
+} from "../../remote/replication/testing/sites.ts";
 import { createReplicaPulls } from "./replica-pulls.ts";
 import { ruleOf, runPolicy, setPolicy } from "./testing/retention-world.ts";
 

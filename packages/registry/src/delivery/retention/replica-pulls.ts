@@ -8,13 +8,13 @@ import { hash } from "node:crypto";
 import { type Env, errorMessage, IoError } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { type ApiPullTimes, askedSitesMax } from "../../schema/index.ts";
-import type { Connect } from "../registries/connection.ts";
-import { findReducedFrom } from "../replication/deletion/copy-records.ts";
-import { compileFilters, destinationOf } from "../replication/policies/filters.core.ts";
-import { listPolicies } from "../replication/policies/policies.store.ts";
-import { type Policy, replicatesDeletions } from "../replication/policies/policy.core.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { type ApiPullTimes, askedSitesMax } from "../../base/schema/index.ts";
+import type { Connect } from "../../remote/registries/connection.ts";
+import { findReducedFrom } from "../../remote/replication/deletion/copy-records.ts";
+import { compileFilters, destinationOf } from "../../remote/replication/policies/filters.core.ts";
+import { listPolicies } from "../../remote/replication/policies/policies.store.ts";
+import { type Policy, replicatesDeletions } from "../../remote/replication/policies/policy.core.ts";
 
 export interface ReplicaPulls {
   /** The last pull of each digest at any replica, on this registry's clock. */

@@ -2,8 +2,8 @@
 
 import type { Snapshot } from "@sampan/kv/txn";
 import { listRepositoryNames } from "../../content/repositories/repositories.ts";
-import { findRemoteRegistry } from "../registries/remote-registries.store.ts";
-import { compileFilters } from "../replication/policies/filters.core.ts";
+import { findRemoteRegistry } from "../../remote/registries/remote-registries.store.ts";
+import { compileFilters } from "../../remote/replication/policies/filters.core.ts";
 import { dependsOnPulls } from "./evaluation.core.ts";
 import { findPolicy } from "./records.store.ts";
 import { listDeletingPolicies } from "./replica-pulls.ts";

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import test, { type TestContext } from "node:test";
 import { setTimeout } from "node:timers/promises";
-import { outboxRows } from "../../events/tables.ts";
-import { type Api, check } from "../../management/testing/api-world.ts";
-import { featurePrefix, under } from "../../meta/keys.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { repository, testImage } from "../../meta/testing/meta-world.ts";
-import { disablePolicies, listEnabledPolicies } from "../backup/restore-policies.ts";
-import { openSite, until } from "../replication/testing/sites.ts";
+import { type Api, check } from "../../access/api/testing/api-world.ts";
+import { outboxRows } from "../../base/events/tables.ts";
+import { featurePrefix, under } from "../../base/meta/keys.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { repository, testImage } from "../../base/meta/testing/meta-world.ts";
+import { disablePolicies, listEnabledPolicies } from "../../recovery/backup/restore-policies.ts";
+import { openSite, until } from "../../remote/replication/testing/sites.ts";
 import { dayMs, exists, pushAt, ruleOf } from "./testing/retention-world.ts";
 
 const all = "/api/v2.0/retentions";

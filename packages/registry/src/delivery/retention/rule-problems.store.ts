@@ -2,12 +2,12 @@
 // already stored stops the run.
 
 import type { Snapshot } from "@sampan/kv/txn";
+import type { Rule } from "../../base/settings/policies/rules.core.ts";
+import { findProjectById } from "../../base/settings/projects/projects.store.ts";
+import { storesNothing } from "../../base/settings/projects/virtual.core.ts";
+import { selectorsOf } from "../../content/immutability/immutability.core.ts";
+import { listImmutableRules } from "../../content/immutability/immutable-tags.store.ts";
 import { findRuleProblem, hasSameSelectors } from "../../content/tags/rule-matches.ts";
-import { selectorsOf } from "../immutability/immutability.core.ts";
-import { listImmutableRules } from "../immutability/immutable-tags.store.ts";
-import { findProjectById } from "../projects/projects.store.ts";
-import { storesNothing } from "../routing/virtual.core.ts";
-import type { Rule } from "../system-policy/rules.core.ts";
 import type { Policy } from "./policy.core.ts";
 import { findPolicy } from "./records.store.ts";
 

@@ -9,8 +9,8 @@ import {
   readsVersions,
   retentionRulesMax,
   retentionTemplates,
-} from "../../schema/index.ts";
-import type { RetentionSelector, Rule } from "../system-policy/rules.core.ts";
+} from "../../base/schema/index.ts";
+import type { RetentionSelector, Rule } from "../../base/settings/policies/rules.core.ts";
 import {
   type Decorations,
   hasOwnFields,

@@ -2,8 +2,12 @@
 // looks like one that is idle or gone for good, so what was in use when it fell silent stays, for a
 // limited time.
 
-import { cacheTimeStepMs, isSilent, type KnownCache } from "../pulls/known-cache.core.ts";
-import type { Rule } from "../system-policy/rules.core.ts";
+import type { Rule } from "../../base/settings/policies/rules.core.ts";
+import {
+  cacheTimeStepMs,
+  isSilent,
+  type KnownCache,
+} from "../../content/pulls/known-cache.core.ts";
 
 const dayMs = 24 * 3_600_000;
 /** A cache counts as gone if its silence outlasts a rule's window by this time. */

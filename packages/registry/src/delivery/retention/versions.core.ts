@@ -8,9 +8,9 @@ import {
   looseVersionOf,
   type TagVersion,
   withoutVariant,
-} from "../../core/loose-version.ts";
-import { type Matcher, versionOf } from "../../core/selector.ts";
-import type { RetentionSelector, Rule } from "../system-policy/rules.core.ts";
+} from "../../base/core/loose-version.ts";
+import { type Matcher, versionOf } from "../../base/core/selector.ts";
+import type { RetentionSelector, Rule } from "../../base/settings/policies/rules.core.ts";
 
 /** Returns null if the rule cannot rank the tag. */
 export function versionBy({ looseVersions }: Rule, tag: string): TagVersion | null {

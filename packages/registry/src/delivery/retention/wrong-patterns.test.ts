@@ -1,9 +1,9 @@
 // Rules whose patterns cannot do what their author meant: new ones, and those already stored.
 
 import assert from "node:assert/strict";
-import { type Api, check } from "../../management/testing/api-world.ts";
-import { repository, testImage, value } from "../../meta/testing/meta-world.ts";
-import { createImmutableRule } from "../immutability/immutable-tags.store.ts";
+import { type Api, check } from "../../access/api/testing/api-world.ts";
+import { repository, testImage, value } from "../../base/meta/testing/meta-world.ts";
+import { createImmutableRule } from "../../content/immutability/immutable-tags.store.ts";
 import { library, pushAt, ruleOf, runPolicy, setPolicy } from "./testing/retention-world.ts";
 
 const project = "/api/v2.0/projects/library";

@@ -6,15 +6,15 @@
 
 import type { Counter, Env } from "@sampan/env";
 import type { Reader, Transaction } from "@sampan/kv/txn";
-import type { ProjectName } from "../../core/project-name.ts";
-import type { EventConsumer, EventConsumerGroup } from "../../events/consumer.ts";
-import { cursors, putCursor } from "../../events/cursors.ts";
-import type { LogEvent } from "../../events/event.ts";
-import { firstSeqsOf, projectOfEvent } from "../../events/event-index.ts";
-import { ignoreUnreadable } from "../../meta/record-bytes.ts";
-import type { WebhookEventType } from "../../schema/webhook.ts";
-import { readConfiguration } from "../configuration/configuration.store.ts";
-import { findProject } from "../projects/projects.store.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import type { EventConsumer, EventConsumerGroup } from "../../base/events/consumer.ts";
+import { cursors, putCursor } from "../../base/events/cursors.ts";
+import type { LogEvent } from "../../base/events/event.ts";
+import { firstSeqsOf, projectOfEvent } from "../../base/events/event-index.ts";
+import { ignoreUnreadable } from "../../base/meta/record-bytes.ts";
+import type { WebhookEventType } from "../../base/schema/webhook.ts";
+import { findProject } from "../../base/settings/projects/projects.store.ts";
+import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
 import {
   cursorName,
   findPolicy,

@@ -4,14 +4,14 @@
 import { err } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
-import { failed } from "../../management/failure.ts";
-import { type PageQuery, pageQuery } from "../../management/paging.ts";
-import type { ApiReply, ApiRequest, Context, ListReply } from "../../management/route.ts";
-import { projectParams, reply, route } from "../../management/route.ts";
-import { requestActor } from "../../management/system-job.ts";
-import { isoTime } from "../../management/time.ts";
-import { pathParams } from "../../schema/api.ts";
-import { arrayOf } from "../../schema/index.ts";
+import { failed } from "../../access/api/failure.ts";
+import { type PageQuery, pageQuery } from "../../access/api/paging.ts";
+import type { ApiReply, ApiRequest, Context, ListReply } from "../../access/api/route.ts";
+import { projectParams, reply, route } from "../../access/api/route.ts";
+import { requestActor } from "../../access/api/system-job.ts";
+import { pathParams } from "../../base/schema/api.ts";
+import { arrayOf } from "../../base/schema/index.ts";
+import { isoTime } from "../../base/schema/time.ts";
 import {
   type ApiWebhookExecution,
   type ApiWebhookJob,
@@ -20,7 +20,7 @@ import {
   webhookFormats,
   webhookJobSchema,
   webhookTaskSchema,
-} from "../../schema/webhook.ts";
+} from "../../base/schema/webhook.ts";
 import { listQuery, listReply, replyTo } from "../preheat/replies.api.ts";
 import type { Delivery } from "./delivery.core.ts";
 import { bodyOf } from "./formats.core.ts";

@@ -3,10 +3,10 @@
 import type { Env } from "@sampan/env";
 import { bindChecks } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
-import type { Network } from "../../http/networks.ts";
-import type { Feature } from "../../management/feature.ts";
-import { withDeps } from "../../management/route.ts";
-import { createAddressGuard } from "./address-guard.ts";
+import type { Feature } from "../../access/api/feature.ts";
+import { withDeps } from "../../access/api/route.ts";
+import { createAddressGuard } from "../../base/http/address-guard.ts";
+import type { Network } from "../../base/http/networks.ts";
 import { createWebhookConsumer } from "./consumer.ts";
 import { deliveryRoutes } from "./deliveries.api.ts";
 import { policyRoutes } from "./policies.api.ts";

@@ -3,14 +3,14 @@
 
 import { type Env, ok, type Result } from "@sampan/env";
 import type { Entry, Reader, Store } from "@sampan/kv/txn";
-import type { CommitFailure } from "../../meta/outcome.ts";
-import { readable } from "../../meta/record-bytes.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import type { Table } from "../../meta/table.ts";
-import { ensureKey } from "../keys/open-keys.store.ts";
-import { readRing } from "../keys/rings.store.ts";
-import { openSecret, type Secret, sealWith } from "../keys/sealed-secrets.ts";
-import { keptSettings } from "../projects/deleted-projects.store.ts";
+import { ensureKey } from "../../access/keys/open-keys.store.ts";
+import { readRing } from "../../access/keys/rings.store.ts";
+import { openSecret, type Secret, sealWith } from "../../access/keys/sealed-secrets.ts";
+import type { CommitFailure } from "../../base/meta/outcome.ts";
+import { readable } from "../../base/meta/record-bytes.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import type { Table } from "../../base/meta/table.ts";
+import { keptSettings } from "../../base/settings/projects/deleted-projects.store.ts";
 import { standInFor, webhookPolicies } from "./policies.store.ts";
 import type { Policy, Target, TargetFields } from "./policy.core.ts";
 import { webhookDeliveries } from "./queues.store.ts";

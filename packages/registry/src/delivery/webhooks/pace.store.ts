@@ -3,8 +3,8 @@
 
 import { createHash } from "node:crypto";
 import type { Reader, Transaction } from "@sampan/kv/txn";
-import { readable } from "../../meta/record-bytes.ts";
-import { json, table } from "../../meta/table.ts";
+import { readable } from "../../base/meta/record-bytes.ts";
+import { json, table } from "../../base/meta/table.ts";
 import { rateLimitOf } from "./chat.core.ts";
 import { type Attempt, waitMsMax } from "./delivery.core.ts";
 import { afterResponse, askToSend, noPace, type Pace } from "./pace.core.ts";

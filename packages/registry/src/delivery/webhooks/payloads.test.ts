@@ -4,12 +4,12 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import test from "node:test";
 import { npmLayer } from "@sampan/scanner/testing";
-import type { ProjectName } from "../../core/project-name.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { digestOf, repository, tag, withMeta } from "../../meta/testing/meta-world.ts";
-import { reportMediaTypes, webhookEventTypes } from "../../schema/index.ts";
-import { findProject } from "../projects/projects.store.ts";
-import { artifacts, check, waitFor } from "../scanning/testing/scan-world.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { digestOf, repository, tag, withMeta } from "../../base/meta/testing/meta-world.ts";
+import { reportMediaTypes, webhookEventTypes } from "../../base/schema/index.ts";
+import { findProject } from "../../base/settings/projects/projects.store.ts";
+import { artifacts, check, waitFor } from "../../security/scanning/testing/scan-world.ts";
 import { payloadOf } from "./payloads.ts";
 import { savePolicy } from "./policies.store.ts";
 import { parsePolicy } from "./policy-request.api.ts";

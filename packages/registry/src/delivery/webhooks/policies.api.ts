@@ -2,15 +2,17 @@
 
 import { err, type Result } from "@sampan/env";
 import type { Reader, Snapshot } from "@sampan/kv/txn";
-import type { IsWithin } from "../../http/networks.ts";
-import { viaRoute } from "../../management/audit-state.ts";
-import { commitFailed, failed } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Audit, Context } from "../../management/route.ts";
-import { projectIn, projectParams, read, reply, route } from "../../management/route.ts";
-import { requestActor } from "../../management/system-job.ts";
-import { isoTime } from "../../management/time.ts";
-import { pathParams } from "../../schema/api.ts";
-import { type ApiWebhookEvents, arrayOf, type Sent } from "../../schema/index.ts";
+import { viaRoute } from "../../access/api/audit-state.ts";
+import { commitFailed, failed } from "../../access/api/failure.ts";
+import type { ApiReply, ApiRequest, Audit, Context } from "../../access/api/route.ts";
+import { projectIn, projectParams, read, reply, route } from "../../access/api/route.ts";
+import { requestActor } from "../../access/api/system-job.ts";
+import { sealSecret } from "../../access/keys/sealed-secrets.ts";
+import { allowHint, mayBeReachable } from "../../base/http/address-guard.ts";
+import type { IsWithin } from "../../base/http/networks.ts";
+import { pathParams } from "../../base/schema/api.ts";
+import { type ApiWebhookEvents, arrayOf, type Sent } from "../../base/schema/index.ts";
+import { isoTime } from "../../base/schema/time.ts";
 import {
   type ApiWebhookLastTrigger,
   type ApiWebhookPolicy,
@@ -24,10 +26,8 @@ import {
   webhookPayloadFormats,
   webhookPolicyRequestSchema,
   webhookPolicySchema,
-} from "../../schema/webhook.ts";
-import { sealSecret } from "../keys/sealed-secrets.ts";
+} from "../../base/schema/webhook.ts";
 import { listQuery, listReply, replyTo } from "../preheat/replies.api.ts";
-import { allowHint, mayBeReachable } from "./address-guard.ts";
 import { hideAddress, revealAddress } from "./hidden-addresses.ts";
 import { deletePolicy, findPolicy, listPolicies, savePolicy } from "./policies.store.ts";
 import {

@@ -1,7 +1,7 @@
 // Webhook policies as they are stored.
 
-import type { ProjectName } from "../../core/project-name.ts";
-import type { WebhookEventType, WebhookFormat } from "../../schema/webhook.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import type { WebhookEventType, WebhookFormat } from "../../base/schema/webhook.ts";
 
 export type Format = WebhookFormat;
 

@@ -2,13 +2,13 @@
 
 import { errorCode } from "@sampan/env";
 import type { Reader, Transaction } from "@sampan/kv/txn";
-import { stuckMs } from "../../meta/health.ts";
-import { fields, rising, u32 } from "../../meta/key-formats.ts";
-import { nextNumber } from "../../meta/settings.ts";
-import { millisecondsOf, oneSnapshot } from "../../meta/snapshot.ts";
-import { json, type Repair, table } from "../../meta/table.ts";
-import { findRow } from "../../meta/table-scans.ts";
-import type { WebhookEventType } from "../../schema/webhook.ts";
+import { stuckMs } from "../../base/meta/health.ts";
+import { fields, rising, u32 } from "../../base/meta/key-formats.ts";
+import { nextNumber } from "../../base/meta/settings.ts";
+import { millisecondsOf, oneSnapshot } from "../../base/meta/snapshot.ts";
+import { json, type Repair, table } from "../../base/meta/table.ts";
+import { findRow } from "../../base/meta/table-scans.ts";
+import type { WebhookEventType } from "../../base/schema/webhook.ts";
 import {
   backlogMax,
   burstMax,

@@ -5,7 +5,7 @@ import { once } from "node:events";
 import test from "node:test";
 import type { Env } from "@sampan/env";
 import { createNodeEnv } from "@sampan/env/node";
-import { createAddressGuard } from "./address-guard.ts";
+import { createAddressGuard } from "../../base/http/address-guard.ts";
 import { attemptMsMax } from "./delivery.core.ts";
 import type { Format } from "./policy.core.ts";
 import { post } from "./request.ts";

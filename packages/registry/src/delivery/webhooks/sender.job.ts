@@ -2,7 +2,7 @@
 // Every process runs this loop. While no queue is active, it reads one empty range per poll.
 //
 // A process claims a queue for one attempt. An attempt ends long before the takeover time of a
-// lease (jobs/jobs.core.ts), so a claim is never renewed.
+// lease (base/jobs/jobs.core.ts), so a claim is never renewed.
 
 import {
   AssertionError,
@@ -13,15 +13,15 @@ import {
   trustedTime,
 } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
-import type { IsWithin } from "../../http/networks.ts";
-import { takeoverMs } from "../../jobs/jobs.core.ts";
-import { LeaseWatch } from "../../meta/leases.ts";
-import { type Fail, loop, type Next } from "../../meta/loop.ts";
-import { ignoreUnreadable } from "../../meta/record-bytes.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { listValues } from "../../meta/table-scans.ts";
-import { readConfiguration } from "../configuration/configuration.store.ts";
-import { openSecret } from "../keys/sealed-secrets.ts";
+import { openSecret } from "../../access/keys/sealed-secrets.ts";
+import type { IsWithin } from "../../base/http/networks.ts";
+import { takeoverMs } from "../../base/jobs/jobs.core.ts";
+import { LeaseWatch } from "../../base/meta/leases.ts";
+import { type Fail, loop, type Next } from "../../base/meta/loop.ts";
+import { ignoreUnreadable } from "../../base/meta/record-bytes.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { listValues } from "../../base/meta/table-scans.ts";
+import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
 import { type Attempt, isAttemptDue } from "./delivery.core.ts";
 import { bodyOf, contentTypeOf } from "./formats.core.ts";
 import { revealAddress } from "./hidden-addresses.ts";

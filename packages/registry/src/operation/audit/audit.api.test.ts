@@ -1,8 +1,6 @@
 // The audit log: access control, pagination, streaming and verification.
 
 import assert from "node:assert/strict";
-import { basic } from "../../auth/testing/auth-world.ts";
-import { createSequencer } from "../../events/sequencer.ts";
 import {
   type Answer,
   type Api,
@@ -10,9 +8,11 @@ import {
   check,
   codeOf,
   type EventStream,
-} from "../../management/testing/api-world.ts";
-import { runLoops } from "../../meta/loop-runner.ts";
-import { pushImage, repository, testImage } from "../../meta/testing/meta-world.ts";
+} from "../../access/api/testing/api-world.ts";
+import { basic } from "../../access/auth/testing/auth-world.ts";
+import { createSequencer } from "../../base/events/sequencer.ts";
+import { runLoops } from "../../base/meta/loop-runner.ts";
+import { pushImage, repository, testImage } from "../../base/meta/testing/meta-world.ts";
 
 const logs = "/api/v2.0/auditlog-exts";
 

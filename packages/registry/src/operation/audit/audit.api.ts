@@ -6,32 +6,7 @@
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Snapshot } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
-import { actorOf } from "../../auth/auth.ts";
-import { subjectIn } from "../../auth/permissions/permissions.ts";
-import { reachableProjects } from "../../auth/permissions/visible-projects.ts";
-import type { FilteredProject } from "../../content/repositories/repositories.ts";
-import type { ProjectName } from "../../core/project-name.ts";
-import { mayInSystem } from "../../core/rbac.ts";
-import {
-  allRepositories,
-  coversLimit,
-  limitOf,
-  type RepositoryFilter,
-} from "../../core/repository-limit.ts";
-import { auditTermsOf } from "../../events/audit-terms.ts";
-import type { LogEvent } from "../../events/event.ts";
-import { firstSeqsOf, projectOfEvent } from "../../events/event-index.ts";
-import { isExcluded } from "../../events/exclusions.ts";
-import { readLink, verifyEvents } from "../../events/log.ts";
-import {
-  comparedMax,
-  type EventSearch,
-  type FoundEvents,
-  searchEvents,
-  walkEvents,
-} from "../../events/search.ts";
-import { chainStart, type EventTerm } from "../../events/tables.ts";
-import { failed } from "../../management/failure.ts";
+import { failed } from "../../access/api/failure.ts";
 import {
   type Condition,
   comparatorOf,
@@ -40,13 +15,43 @@ import {
   momentOf,
   parseFilter,
   parseSortKeys,
-} from "../../management/filter.ts";
-import { pagedReply, pageQuery } from "../../management/paging.ts";
-import type { Admitted, ApiReply, ApiRequest, Context, ListReply } from "../../management/route.ts";
-import { projectParams, read, reply, route } from "../../management/route.ts";
-import type { ApiAuditCheck, ApiEvent } from "../../schema/index.ts";
-import { arrayOf, auditCheckSchema, eventSchema, eventTypeSchema } from "../../schema/index.ts";
-import { findProjectNames, findProjects } from "../projects/projects.store.ts";
+} from "../../access/api/filter.ts";
+import { pagedReply, pageQuery } from "../../access/api/paging.ts";
+import type { Admitted, ApiReply, ApiRequest, Context, ListReply } from "../../access/api/route.ts";
+import { projectParams, read, reply, route } from "../../access/api/route.ts";
+import { actorOf } from "../../access/auth/auth.ts";
+import { subjectIn } from "../../access/auth/permissions/permissions.ts";
+import { reachableProjects } from "../../access/auth/permissions/visible-projects.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { mayInSystem } from "../../base/core/rbac.ts";
+import {
+  allRepositories,
+  coversLimit,
+  limitOf,
+  type RepositoryFilter,
+} from "../../base/core/repository-limit.ts";
+import { auditTermsOf } from "../../base/events/audit-terms.ts";
+import type { LogEvent } from "../../base/events/event.ts";
+import { firstSeqsOf, projectOfEvent } from "../../base/events/event-index.ts";
+import { isExcluded } from "../../base/events/exclusions.ts";
+import { readLink, verifyEvents } from "../../base/events/log.ts";
+import {
+  comparedMax,
+  type EventSearch,
+  type FoundEvents,
+  searchEvents,
+  walkEvents,
+} from "../../base/events/search.ts";
+import { chainStart, type EventTerm } from "../../base/events/tables.ts";
+import type { ApiAuditCheck, ApiEvent } from "../../base/schema/index.ts";
+import {
+  arrayOf,
+  auditCheckSchema,
+  eventSchema,
+  eventTypeSchema,
+} from "../../base/schema/index.ts";
+import { findProjectNames, findProjects } from "../../base/settings/projects/projects.store.ts";
+import type { FilteredProject } from "../../content/repositories/repositories.ts";
 import { apiEvent } from "./event.api.ts";
 import type { EventStreams } from "./event-stream.api.ts";
 import { type Exports, exportFormats } from "./export.api.ts";
@@ -179,7 +184,7 @@ export const auditRoutes = [
 
 /**
  * The projects whose events the caller may read, each with its first sequence number
- * (events/event-index.ts). Null means all events.
+ * (base/events/event-index.ts). Null means all events.
  */
 type Projects = ReadonlyMap<
   ProjectName,

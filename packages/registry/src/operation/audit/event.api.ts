@@ -1,9 +1,9 @@
 // Renders an event as an entry of Harbor's audit log.
 
-import { auditTermsOf } from "../../events/audit-terms.ts";
-import type { LogEvent, LoginFailureReason } from "../../events/event.ts";
-import { isoTime } from "../../management/time.ts";
-import type { ApiEvent } from "../../schema/index.ts";
+import { auditTermsOf } from "../../base/events/audit-terms.ts";
+import type { LogEvent, LoginFailureReason } from "../../base/events/event.ts";
+import type { ApiEvent } from "../../base/schema/index.ts";
+import { isoTime } from "../../base/schema/time.ts";
 
 /** Returns the fields that every reader sees, and that searches match. */
 export function apiEvent(event: LogEvent): Omit<ApiEvent, "changes"> {

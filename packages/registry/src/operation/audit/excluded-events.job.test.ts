@@ -1,10 +1,10 @@
 import { deepEqual, equal } from "node:assert/strict";
-import { createCursor, cursors } from "../../events/cursors.ts";
-import { isExcluded } from "../../events/exclusions.ts";
-import { readEvents } from "../../events/log.ts";
-import { check } from "../../management/testing/api-world.ts";
-import { auditEntries } from "../../management/testing/audit-entries.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import { check } from "../../access/api/testing/api-world.ts";
+import { auditEntries } from "../../access/api/testing/audit-entries.ts";
+import { createCursor, cursors } from "../../base/events/cursors.ts";
+import { isExcluded } from "../../base/events/exclusions.ts";
+import { readEvents } from "../../base/events/log.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
 import { sweepExcluded } from "./excluded-events.job.ts";
 
 check(

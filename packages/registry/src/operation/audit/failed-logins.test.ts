@@ -3,17 +3,17 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { IoError } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { basic } from "../../auth/testing/auth-world.ts";
+import { type Api, check } from "../../access/api/testing/api-world.ts";
+import { auditEntries } from "../../access/api/testing/audit-entries.ts";
+import { basic } from "../../access/auth/testing/auth-world.ts";
 import {
   createFailedLogins,
   eventBurstMax,
   mergeIntervalMs,
   namesPerClientMax,
   summaryIntervalMs,
-} from "../../auth/verification/failed-logins.ts";
-import { type Api, check } from "../../management/testing/api-world.ts";
-import { auditEntries } from "../../management/testing/audit-entries.ts";
-import { runLoops } from "../../meta/loop-runner.ts";
+} from "../../access/auth/verification/failed-logins.ts";
+import { runLoops } from "../../base/meta/loop-runner.ts";
 
 async function failures(api: Api): Promise<string[]> {
   await api.auth.failedLogins.flush();

@@ -2,17 +2,17 @@ import { deepEqual, equal, match, rejects } from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import test from "node:test";
-import { findForwarded } from "../../events/forwarding.ts";
-import { addEvents } from "../../events/outbox.ts";
-import { createSequencer } from "../../events/sequencer.ts";
-import { type Api, check } from "../../management/testing/api-world.ts";
-import { auditEntries } from "../../management/testing/audit-entries.ts";
-import { runLoops, runRound } from "../../meta/loop-runner.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import { type Api, check } from "../../access/api/testing/api-world.ts";
+import { auditEntries } from "../../access/api/testing/audit-entries.ts";
+import { findForwarded } from "../../base/events/forwarding.ts";
+import { addEvents } from "../../base/events/outbox.ts";
+import { createSequencer } from "../../base/events/sequencer.ts";
+import { runLoops, runRound } from "../../base/meta/loop-runner.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { parseSyslogEndpoint, syslogLine } from "../../base/settings/values/syslog.core.ts";
 import { apiEvent } from "./event.api.ts";
 import { createAuditForwarder } from "./forwarding.job.ts";
 import { forwardingLease, takeLease } from "./forwarding.store.ts";
-import { parseSyslogEndpoint, syslogLine } from "./syslog.core.ts";
 import { sendMsMax } from "./syslog-client.ts";
 
 /** A syslog server that resets its connections while it is down. */

@@ -2,11 +2,11 @@
 
 import { ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { putCursor } from "../../events/cursors.ts";
-import { findForwarded, forwardingCursor } from "../../events/forwarding.ts";
-import { timedLease } from "../../meta/leases.ts";
-import { runTransaction } from "../../meta/outcome.ts";
-import { setting } from "../../meta/table.ts";
+import { putCursor } from "../../base/events/cursors.ts";
+import { findForwarded, forwardingCursor } from "../../base/events/forwarding.ts";
+import { timedLease } from "../../base/meta/leases.ts";
+import { runTransaction } from "../../base/meta/outcome.ts";
+import { setting } from "../../base/meta/table.ts";
 
 export const forwardingLeases = setting<{ readonly owner: string; readonly untilMs: number }>(
   "audit-forwarding-lease",

@@ -3,13 +3,13 @@
 
 import { type Env, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { oldSpans } from "../../events/ages.ts";
-import { lowestCursor } from "../../events/cursors.ts";
-import type { LogEvent } from "../../events/event.ts";
-import { purgeEventsBefore } from "../../events/purge.ts";
-import { runTransaction } from "../../meta/outcome.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { isReadOnly } from "../configuration/configuration.store.ts";
+import { oldSpans } from "../../base/events/ages.ts";
+import { lowestCursor } from "../../base/events/cursors.ts";
+import type { LogEvent } from "../../base/events/event.ts";
+import { purgeEventsBefore } from "../../base/events/purge.ts";
+import { runTransaction } from "../../base/meta/outcome.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { isReadOnly } from "../../base/settings/system/configuration.store.ts";
 import { readPullRetention } from "./pull-retention.ts";
 import { pullSweep } from "./sweeps.store.ts";
 

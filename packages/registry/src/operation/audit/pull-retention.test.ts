@@ -1,15 +1,15 @@
 import { deepEqual, equal } from "node:assert/strict";
 import type { RepositoryName } from "@sampan/oci/model";
 import { computeDigest } from "@sampan/oci/model";
-import { createCursor } from "../../events/cursors.ts";
-import { createOutbox } from "../../events/outbox.ts";
-import { eventGaps } from "../../events/tables.ts";
-import { type Api, check } from "../../management/testing/api-world.ts";
-import { auditEntries, drainOutbox } from "../../management/testing/audit-entries.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { entriesOf } from "../../meta/testing/invariants.ts";
-import { startDefaultPeriods } from "../../migrations/defaults.store.ts";
-import { migrateAgain } from "../../migrations/testing/again.ts";
+import { type Api, check } from "../../access/api/testing/api-world.ts";
+import { auditEntries, drainOutbox } from "../../access/api/testing/audit-entries.ts";
+import { createCursor } from "../../base/events/cursors.ts";
+import { createOutbox } from "../../base/events/outbox.ts";
+import { eventGaps } from "../../base/events/tables.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { entriesOf } from "../../base/meta/testing/invariants.ts";
+import { startDefaultPeriods } from "../migrations/defaults.store.ts";
+import { migrateAgain } from "../migrations/testing/again.ts";
 import { sweepPulls } from "./pull-retention.job.ts";
 
 const dayMs = 86_400_000;

@@ -2,14 +2,14 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { ProjectName } from "../../core/project-name.ts";
-import { putCursor } from "../../events/cursors.ts";
-import { readEvents } from "../../events/log.ts";
-import { createSequencer } from "../../events/sequencer.ts";
-import { type JobWorld, withJobs } from "../../jobs/testing/job-world.ts";
-import { runLoops } from "../../meta/loop-runner.ts";
-import { pushImage, repository, testImage, value } from "../../meta/testing/meta-world.ts";
-import { createProject } from "../projects/project-creation.store.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { putCursor } from "../../base/events/cursors.ts";
+import { readEvents } from "../../base/events/log.ts";
+import { createSequencer } from "../../base/events/sequencer.ts";
+import { type JobWorld, withJobs } from "../../base/jobs/testing/job-world.ts";
+import { runLoops } from "../../base/meta/loop-runner.ts";
+import { pushImage, repository, testImage, value } from "../../base/meta/testing/meta-world.ts";
+import { createProject } from "../../projects/lifecycle/project-creation.store.ts";
 import { createPurgeAuditLog } from "./purge-audit-log.job.ts";
 
 const hourS = 3_600;

@@ -1,15 +1,15 @@
 // The PURGE_AUDIT_LOG job: deletes events of the given types after the retention period.
 
 import type { Store } from "@sampan/kv/txn";
-import { oldSpans } from "../../events/ages.ts";
-import { eventTypeOf, parseEventTypes } from "../../events/audit-terms.ts";
-import type { LogEvent } from "../../events/event.ts";
-import { findForwarded } from "../../events/forwarding.ts";
-import { purgeEventsBefore } from "../../events/purge.ts";
-import type { JobKind } from "../../jobs/job-kind.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { isReadOnly } from "../configuration/configuration.store.ts";
-import { purgeAuditLog } from "./pull-retention.core.ts";
+import { oldSpans } from "../../base/events/ages.ts";
+import { eventTypeOf, parseEventTypes } from "../../base/events/audit-terms.ts";
+import type { LogEvent } from "../../base/events/event.ts";
+import { findForwarded } from "../../base/events/forwarding.ts";
+import { purgeEventsBefore } from "../../base/events/purge.ts";
+import type { JobKind } from "../../base/jobs/job-kind.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { isReadOnly } from "../../base/settings/system/configuration.store.ts";
+import { purgeAuditLog } from "../../base/settings/values/pull-retention.core.ts";
 
 const hourMs = 3_600_000;
 

@@ -1,9 +1,9 @@
 // Harbor's API for purging the audit log, which runs purge-audit-log.job.ts.
 
 import { err, ok, type Result } from "@sampan/env";
-import type { Attributes } from "../../jobs/records.store.ts";
-import { systemJobRoutes } from "../../management/system-job.ts";
-import { purgeAuditLog } from "./pull-retention.core.ts";
+import { systemJobRoutes } from "../../access/api/system-job.ts";
+import type { Attributes } from "../../base/jobs/records.store.ts";
+import { purgeAuditLog } from "../../base/settings/values/pull-retention.core.ts";
 
 export const purgeAuditRoutes = systemJobRoutes({
   kind: purgeAuditLog,

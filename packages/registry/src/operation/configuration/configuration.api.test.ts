@@ -1,12 +1,12 @@
 // The configuration that administrators change at run time, over HTTP.
 
 import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
-import type { Need } from "../../auth/auth.ts";
-import { basic } from "../../auth/testing/auth-world.ts";
-import { admin, check, codeOf } from "../../management/testing/api-world.ts";
-import { readHarborFile } from "../../management/testing/harbor-file.ts";
-import { repository } from "../../meta/testing/meta-world.ts";
-import { readConfigurationSecret } from "./configuration-secrets.ts";
+import { admin, check, codeOf } from "../../access/api/testing/api-world.ts";
+import { readHarborFile } from "../../access/api/testing/harbor-file.ts";
+import type { Need } from "../../access/auth/auth.ts";
+import { basic } from "../../access/auth/testing/auth-world.ts";
+import { readConfigurationSecret } from "../../access/keys/configuration-secrets.ts";
+import { repository } from "../../base/meta/testing/meta-world.ts";
 
 const path = "/api/v2.0/configurations";
 

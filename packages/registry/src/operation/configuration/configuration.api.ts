@@ -1,36 +1,36 @@
 // The routes of /api/v2.0/configurations: settings that administrators change at runtime.
 
-import { actorOf } from "../../auth/auth.ts";
-import { denyIfExpiring } from "../../management/delegation.ts";
-import { commitFailed, failed } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
-import { read, reply, route } from "../../management/route.ts";
-import type { CommitFailure } from "../../meta/outcome.ts";
+import { denyIfExpiring } from "../../access/api/delegation.ts";
+import { commitFailed, failed } from "../../access/api/failure.ts";
+import type { ApiReply, ApiRequest, Context } from "../../access/api/route.ts";
+import { read, reply, route } from "../../access/api/route.ts";
+import { actorOf } from "../../access/auth/auth.ts";
+import { tieGroups } from "../../access/groups/group-issuers.store.ts";
+import { sealChangedSecrets } from "../../access/keys/configuration-secrets.ts";
+import { denyRequirement } from "../../access/second-factor/requirement.api.ts";
+import type { CommitFailure } from "../../base/meta/outcome.ts";
 import {
   type ApiConfiguration,
   type ApiConfigurationChange,
   configurationChangeSchema,
   configurationSchema,
-} from "../../schema/index.ts";
-import { sendToSyslog } from "../audit/syslog-client.ts";
-import { tieGroups } from "../groups/group-issuers.store.ts";
-import { claimItems, isClaimPath } from "../oidc/claims.core.ts";
-import { denyRequirement } from "../second-factor/requirement.api.ts";
+} from "../../base/schema/index.ts";
 import {
   absentItems,
   type Configuration,
   checkChange,
   configurationItems,
-} from "./configuration.core.ts";
+} from "../../base/settings/system/configuration.core.ts";
 import {
   changeConfiguration,
   type InvalidChange,
   readClaimPaths,
   readConfiguration,
   readSentTexts,
-} from "./configuration.store.ts";
-import { sealChangedSecrets } from "./configuration-secrets.ts";
-import { loginItems } from "./login-items.core.ts";
+} from "../../base/settings/system/configuration.store.ts";
+import { loginItems } from "../../base/settings/system/login-items.core.ts";
+import { claimItems, isClaimPath } from "../../base/settings/values/claims.core.ts";
+import { sendToSyslog } from "../audit/syslog-client.ts";
 
 const path = "/api/v2.0/configurations";
 

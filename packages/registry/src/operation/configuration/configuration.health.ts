@@ -2,8 +2,8 @@
 
 import type { HealthCheck } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { readConfiguration } from "./configuration.store.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
 
 const remedy = "Run `sampan config set self_registration false`.";
 

@@ -1,23 +1,23 @@
 // The repairs that cannot be declared in their table, because they read tables which import that one.
 
-import type { ProjectName } from "../../core/project-name.ts";
-import { nextNumber } from "../../meta/settings.ts";
-import type { Repair } from "../../meta/table.ts";
-import type { AnyTable } from "../../meta/table-list.ts";
-import { findRow } from "../../meta/table-scans.ts";
-import { journalNotes } from "../journal/notes.store.ts";
-import { forgetNote } from "../journal/tables.store.ts";
-import { emptyAllowlist } from "../projects/allowlist.core.ts";
-import { changedMetadata, putIsPublic } from "../projects/projects.store.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { nextNumber } from "../../base/meta/settings.ts";
+import type { Repair } from "../../base/meta/table.ts";
+import type { AnyTable } from "../../base/meta/table-list.ts";
+import { findRow } from "../../base/meta/table-scans.ts";
+import { emptyAllowlist } from "../../base/settings/projects/allowlist.core.ts";
+import { mirrors } from "../../base/settings/projects/names.store.ts";
+import { changedMetadata, putIsPublic } from "../../base/settings/projects/projects.store.ts";
 import {
   type ProjectRecord,
   projectIds,
   projectRecords,
   strictestSettings,
-} from "../projects/tables.store.ts";
-import { upstreamLinks } from "../proxy-cache/upstream-links.store.ts";
-import { retentionPolicies } from "../retention/records.store.ts";
-import { mirrors } from "../routing/names.store.ts";
+} from "../../base/settings/projects/tables.store.ts";
+import { journalNotes } from "../../content/journal/notes.store.ts";
+import { retentionPolicies } from "../../delivery/retention/records.store.ts";
+import { forgetNote } from "../../recovery/journal/tables.store.ts";
+import { upstreamLinks } from "../../remote/proxy-cache/upstream-links.store.ts";
 
 /** Returns undefined if the table has none. */
 export function customRepairOf(table: AnyTable) {

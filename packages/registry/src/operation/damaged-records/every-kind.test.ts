@@ -2,19 +2,19 @@
 
 import assert from "node:assert/strict";
 import type { Entry, Key } from "@sampan/kv/txn";
-import { tableOf, tables } from "../../content/tables.ts";
-import { KeyReader } from "../../meta/key-segments.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import type { AnyTable } from "../../meta/table-list.ts";
-import { entriesOf } from "../../meta/testing/invariants.ts";
-import { digestOf, repository } from "../../meta/testing/meta-world.ts";
-import { findUnreadable } from "../storage/unreadable-records.store.ts";
+import { KeyReader } from "../../base/meta/key-segments.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import type { AnyTable } from "../../base/meta/table-list.ts";
+import { entriesOf } from "../../base/meta/testing/invariants.ts";
+import { digestOf, repository } from "../../base/meta/testing/meta-world.ts";
 import {
   type BinApi,
   checkApi,
   immutableRule,
   pushSigned,
-} from "../trash/testing/restore-world.ts";
+} from "../../projects/undo/testing/restore-world.ts";
+import { findUnreadable } from "../storage/unreadable-records.store.ts";
+import { tableOf, tables } from "../tables.ts";
 import { whyUnreadable } from "./records.store.ts";
 
 class SampleKey extends KeyReader {

@@ -2,10 +2,10 @@
 
 import { assert, errorCode } from "@sampan/env";
 import { type Key, type Reader, readKeysMax } from "@sampan/kv/txn";
-import { tableOf } from "../../content/tables.ts";
-import { isUnreadable, versionMax } from "../../meta/record-bytes.ts";
-import type { Repair } from "../../meta/table.ts";
-import type { AnyTable } from "../../meta/table-list.ts";
+import { isUnreadable, versionMax } from "../../base/meta/record-bytes.ts";
+import type { Repair } from "../../base/meta/table.ts";
+import type { AnyTable } from "../../base/meta/table-list.ts";
+import { tableOf } from "../tables.ts";
 import { customRepairOf } from "./custom-repairs.store.ts";
 
 export interface Unreadable {

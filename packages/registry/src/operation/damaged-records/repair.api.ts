@@ -2,12 +2,12 @@
 
 import { err, ok } from "@sampan/env";
 import type { Transaction } from "@sampan/kv/txn";
-import type { Identity } from "../../auth/identity.ts";
-import { createPasswords } from "../../auth/passwords/passwords.ts";
-import { commitFailed, failed } from "../../management/failure.ts";
-import { type Context, reply, route } from "../../management/route.ts";
-import { runTransaction } from "../../meta/outcome.ts";
-import type { Repair } from "../../meta/table.ts";
+import { commitFailed, failed } from "../../access/api/failure.ts";
+import { type Context, reply, route } from "../../access/api/route.ts";
+import type { Identity } from "../../access/auth/identity.ts";
+import { createPasswords } from "../../access/auth/passwords/passwords.ts";
+import { runTransaction } from "../../base/meta/outcome.ts";
+import type { Repair } from "../../base/meta/table.ts";
 import { repairRecord } from "./records.store.ts";
 
 const keyBody = {

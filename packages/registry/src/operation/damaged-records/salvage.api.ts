@@ -6,35 +6,35 @@
 
 import { ok } from "@sampan/env";
 import type { Key, Reader, Transaction } from "@sampan/kv/txn";
-import type { Identity } from "../../auth/identity.ts";
-import { type ProjectName, parseProjectName } from "../../core/project-name.ts";
-import type { EventBody } from "../../events/event.ts";
-import { createOutbox } from "../../events/outbox.ts";
-import type { Context } from "../../management/route.ts";
-import { runTransaction } from "../../meta/outcome.ts";
-import { isSequenceNumber } from "../../meta/settings.ts";
-import { listIds } from "../../meta/table-scans.ts";
-import { immutableRules } from "../immutability/immutable-tags.store.ts";
+import type { Context } from "../../access/api/route.ts";
+import type { Identity } from "../../access/auth/identity.ts";
 import {
   type MembershipId,
   memberProjects,
   memberRecords,
   membershipKeys,
-} from "../members/tables.store.ts";
-import { preheatPolicies } from "../preheat/records.store.ts";
-import { findProjectNames } from "../projects/projects.store.ts";
-import { projectRecords } from "../projects/tables.store.ts";
-import { quotaRecords } from "../quotas/tables.store.ts";
-import { remoteRegistries } from "../registries/remote-registries.store.ts";
-import { replicationPolicies } from "../replication/policies/policies.store.ts";
-import { retentionPolicies } from "../retention/records.store.ts";
-import { robotRecords } from "../robots/tables.store.ts";
-import { roleRecords } from "../roles/role-records.store.ts";
-import { userRecords } from "../users/tables.store.ts";
-import { findUserNames } from "../users/users.store.ts";
-import { webhookPolicies } from "../webhooks/policies.store.ts";
-import { systemScope } from "../webhooks/policy.core.ts";
-import { workloadRules } from "../workload-identity/tables.store.ts";
+} from "../../access/members/tables.store.ts";
+import { robotRecords } from "../../access/robots/tables.store.ts";
+import { roleRecords } from "../../access/roles/role-records.store.ts";
+import { userRecords } from "../../access/users/tables.store.ts";
+import { findUserNames } from "../../access/users/users.store.ts";
+import { workloadRules } from "../../access/workload-identity/tables.store.ts";
+import { type ProjectName, parseProjectName } from "../../base/core/project-name.ts";
+import type { EventBody } from "../../base/events/event.ts";
+import { createOutbox } from "../../base/events/outbox.ts";
+import { runTransaction } from "../../base/meta/outcome.ts";
+import { isSequenceNumber } from "../../base/meta/settings.ts";
+import { listIds } from "../../base/meta/table-scans.ts";
+import { findProjectNames } from "../../base/settings/projects/projects.store.ts";
+import { projectRecords } from "../../base/settings/projects/tables.store.ts";
+import { immutableRules } from "../../content/immutability/immutable-tags.store.ts";
+import { quotaRecords } from "../../content/quotas/tables.store.ts";
+import { preheatPolicies } from "../../delivery/preheat/records.store.ts";
+import { retentionPolicies } from "../../delivery/retention/records.store.ts";
+import { webhookPolicies } from "../../delivery/webhooks/policies.store.ts";
+import { systemScope } from "../../delivery/webhooks/policy.core.ts";
+import { remoteRegistries } from "../../remote/registries/remote-registries.store.ts";
+import { replicationPolicies } from "../../remote/replication/policies/policies.store.ts";
 import { repairAll } from "./records.store.ts";
 import { repairerOf } from "./repair.api.ts";
 

@@ -2,9 +2,9 @@ import { doesNotMatch, ok } from "node:assert/strict";
 import { createNodeEnv } from "@sampan/env/node";
 import { mediaTypes } from "@sampan/oci/model";
 import { buildModel } from "@sampan/oci/testing";
-import { createJobWorker } from "../../jobs/worker.ts";
-import { check } from "../../management/testing/api-world.ts";
-import { pushContent, pushModel } from "../../management/testing/content.ts";
+import { check } from "../../access/api/testing/api-world.ts";
+import { pushContent, pushModel } from "../../access/api/testing/content.ts";
+import { createJobWorker } from "../../base/jobs/worker.ts";
 import { createExporter } from "./exporter.api.ts";
 
 check("the gauges count each project, and drop a deleted one", async (api) => {

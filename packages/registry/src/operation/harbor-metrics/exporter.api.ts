@@ -3,24 +3,24 @@
 
 import type { Env } from "@sampan/env";
 import type { Snapshot, Store } from "@sampan/kv/txn";
+import type { Context } from "../../access/api/route.ts";
+import { listMembers } from "../../access/members/members.store.ts";
+import { listLeases } from "../../base/jobs/runs.ts";
+import { listSchedules } from "../../base/jobs/schedules.ts";
+import { inProject } from "../../base/meta/keys.ts";
+import { snapshotPerRead, withSnapshot } from "../../base/meta/snapshot.ts";
+import { listProjects, type Project } from "../../base/settings/projects/projects.store.ts";
+import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
+import { typeOf } from "../../content/artifacts/artifact.api.ts";
 import { describedManifests, manifestLinks } from "../../content/manifests/manifest-records.ts";
 import {
   createFormatCache,
   type FormatCache,
   readModelFormats,
 } from "../../content/manifests/model-formats.ts";
+import { readPullCounts } from "../../content/pulls/pulls.store.ts";
+import { readQuota } from "../../content/quotas/quotas.store.ts";
 import { listRepositoryNames } from "../../content/repositories/repositories.ts";
-import { listLeases } from "../../jobs/runs.ts";
-import { listSchedules } from "../../jobs/schedules.ts";
-import type { Context } from "../../management/route.ts";
-import { inProject } from "../../meta/keys.ts";
-import { snapshotPerRead, withSnapshot } from "../../meta/snapshot.ts";
-import { typeOf } from "../artifacts/artifact.api.ts";
-import { readConfiguration } from "../configuration/configuration.store.ts";
-import { listMembers } from "../members/members.store.ts";
-import { listProjects, type Project } from "../projects/projects.store.ts";
-import { readPullCounts } from "../pulls/pulls.store.ts";
-import { readQuota } from "../quotas/quotas.store.ts";
 import { createStorageTotal } from "../storage/storage-total.api.ts";
 import { harborVersionOf } from "../system/system.api.ts";
 import { gauges, type Sample } from "./gauges.core.ts";

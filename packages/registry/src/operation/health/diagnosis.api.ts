@@ -1,9 +1,9 @@
 // The routes that `sampan doctor` needs besides the findings.
 
 import { redact } from "@sampan/env/health";
-import { read, reply, route } from "../../management/route.ts";
-import { connectionSchema, healthPath } from "../../schema/index.ts";
-import { readConfiguration } from "../configuration/configuration.store.ts";
+import { read, reply, route } from "../../access/api/route.ts";
+import { connectionSchema, healthPath } from "../../base/schema/index.ts";
+import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
 
 export interface DiagnosisDeps {
   /** Returns the settings, metrics and recent warnings of this process, for a bug report. */

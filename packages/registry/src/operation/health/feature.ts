@@ -2,10 +2,10 @@
 
 import type { Env } from "@sampan/env";
 import { bindChecks, healthRoundMs } from "@sampan/env/health";
-import { RequestOutcomes } from "../../http/outcomes.ts";
-import type { Feature } from "../../management/feature.ts";
-import { withDeps } from "../../management/route.ts";
-import { loop } from "../../meta/loop.ts";
+import type { Feature } from "../../access/api/feature.ts";
+import { withDeps } from "../../access/api/route.ts";
+import { RequestOutcomes } from "../../base/http/outcomes.ts";
+import { loop } from "../../base/meta/loop.ts";
 import { type DiagnosisDeps, type DiagnosisRouteDeps, diagnosisRoutes } from "./diagnosis.api.ts";
 import { healthRoutes } from "./health.api.ts";
 import { type HealthDeps, type HealthOptions, RegistryHealth } from "./health.job.ts";

@@ -4,11 +4,11 @@
 import { ok, type Result } from "@sampan/env";
 import type { Finding } from "@sampan/env/health";
 import type { Snapshot, Store } from "@sampan/kv/txn";
-import { createOutbox } from "../../events/outbox.ts";
-import { fields, text } from "../../meta/key-formats.ts";
-import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { json, table } from "../../meta/table.ts";
-import { scanRows } from "../../meta/table-scans.ts";
+import { createOutbox } from "../../base/events/outbox.ts";
+import { fields, text } from "../../base/meta/key-formats.ts";
+import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
+import { json, table } from "../../base/meta/table.ts";
+import { scanRows } from "../../base/meta/table-scans.ts";
 import { compareWithStored, type StoredFinding } from "./changes.core.ts";
 
 /** The `instance` of a check whose result is the same on every registry. */

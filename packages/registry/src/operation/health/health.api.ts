@@ -1,11 +1,10 @@
 // Endpoints that Harbor does not have: the findings of the health checks, and their mutes.
 
 import { type Mute, severityToMute, statusOf } from "@sampan/env/health";
-import { actorOf } from "../../auth/identity.ts";
-import { commitFailed, failed } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
-import { reply, route } from "../../management/route.ts";
-import { isoTime } from "../../management/time.ts";
+import { commitFailed, failed } from "../../access/api/failure.ts";
+import type { ApiReply, ApiRequest, Context } from "../../access/api/route.ts";
+import { reply, route } from "../../access/api/route.ts";
+import { actorOf } from "../../access/auth/identity.ts";
 import {
   type ApiHealthFinding,
   type ApiHealthMute,
@@ -15,7 +14,8 @@ import {
   healthReportSchema,
   muteRequestSchema,
   muteTargetSchema,
-} from "../../schema/index.ts";
+} from "../../base/schema/index.ts";
+import { isoTime } from "../../base/schema/time.ts";
 import type { RegistryHealth, ReportedFinding } from "./health.job.ts";
 import { changeMute, type MuteChange, mutesMax } from "./mutes.store.ts";
 

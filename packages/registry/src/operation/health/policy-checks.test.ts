@@ -8,21 +8,21 @@ import test from "node:test";
 import type { Finding } from "@sampan/env/health";
 import { buildImage } from "@sampan/oci/testing";
 import { debianLayer, npmLayer, osvRecord, writeFeed } from "@sampan/scanner/testing";
-import { runLoops } from "../../meta/loop-runner.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { createAdvisories } from "../advisories/advisories.job.ts";
-import { readContents } from "../advisories/advisory-writes.store.ts";
-import { feedContents } from "../advisories/tables.store.ts";
-import { listOutdatedTags } from "../lazy-pull/outdated-tags.store.ts";
-import { setLocalName } from "../routing/local-names.store.ts";
-import { mirroredNames } from "../routing/names.store.ts";
-import { inside, json, open } from "../routing/testing/routing-world.ts";
-import { check, type ScanWorld, waitFor } from "../scanning/testing/scan-world.ts";
+import { runLoops } from "../../base/meta/loop-runner.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { setLocalName } from "../../base/settings/projects/local-names.store.ts";
+import { mirroredNames } from "../../base/settings/projects/names.store.ts";
+import { listOutdatedTags } from "../../content/lazy-pull/outdated-tags.store.ts";
+import { inside, json, open } from "../../remote/routing/testing/routing-world.ts";
+import { createAdvisories } from "../../security/advisories/advisories.job.ts";
+import { readContents } from "../../security/advisories/advisory-writes.store.ts";
+import { feedContents } from "../../security/advisories/tables.store.ts";
+import { check, type ScanWorld, waitFor } from "../../security/scanning/testing/scan-world.ts";
 import {
   advisories,
   type GateWorld,
   gateTest,
-} from "../vulnerability-policy/testing/gate-world.ts";
+} from "../../security/vulnerability-policy/testing/gate-world.ts";
 
 const dayMs = 86_400_000;
 const healthPath = "/system/health?refresh=true";

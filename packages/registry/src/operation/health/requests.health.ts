@@ -14,7 +14,7 @@ import {
   emptyTally,
   type RequestOutcomes,
   type Slot,
-} from "../../http/outcomes.ts";
+} from "../../base/http/outcomes.ts";
 
 export interface RequestsDeps {
   readonly clock: Clock;

@@ -3,9 +3,9 @@
 import { type Env, errorMessage } from "@sampan/env";
 import type { HealthCheck } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
-import { formatRecord } from "../../meta/format.ts";
-import { probe } from "../../meta/health.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import { formatRecord } from "../../base/meta/format.ts";
+import { probe } from "../../base/meta/health.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
 
 interface Deps {
   readonly env: Env;

@@ -13,8 +13,8 @@ import {
   spans,
 } from "@sampan/env/history";
 import type { Reader, Transaction } from "@sampan/kv/txn";
-import { fields, oneOf, u32 } from "../../meta/key-formats.ts";
-import { json, table } from "../../meta/table.ts";
+import { fields, oneOf, u32 } from "../../base/meta/key-formats.ts";
+import { json, table } from "../../base/meta/table.ts";
 
 export type SharedPart = "registry" | "store";
 

@@ -5,16 +5,16 @@ import test from "node:test";
 import { IoError } from "@sampan/env";
 import type { Series, Span } from "@sampan/env/history";
 import type { Store } from "@sampan/kv/txn";
-import { overriding } from "../../blobs/overriding.ts";
+import { overriding } from "../../base/blobs/overriding.ts";
 import {
   digestOf,
   type MetaWorld,
   repository,
   uploadBlobs,
   withMeta,
-} from "../../meta/testing/meta-world.ts";
-import { isBackedUp } from "../backup/backed-up.store.ts";
-import { sumBlobBytes } from "../storage/blob-bytes.ts";
+} from "../../base/meta/testing/meta-world.ts";
+import { sumBlobBytes } from "../../content/damage/blob-bytes.ts";
+import { isBackedUp } from "../../recovery/backup/backed-up.store.ts";
 import { addSamples, historyPoints } from "./points.store.ts";
 import { createSharedHistory } from "./shared-history.ts";
 

@@ -7,7 +7,7 @@ import type { AddressInfo } from "node:net";
 import test, { type TestContext } from "node:test";
 import { emptyView } from "@sampan/env/history";
 import { createNodeEnv } from "@sampan/env/node";
-import { type ApiHistory, formatHistory } from "../../schema/index.ts";
+import { type ApiHistory, formatHistory } from "../../base/schema/index.ts";
 import { sumHistories } from "./history.core.ts";
 import { createHistoryReader } from "./history-reader.ts";
 

@@ -7,7 +7,7 @@ import {
   formatHistory,
   type HistoryPart,
   type HistorySpan,
-} from "../../schema/index.ts";
+} from "../../base/schema/index.ts";
 import { sumHistories } from "./history.core.ts";
 import type { HistorySource } from "./history-source.ts";
 import { cacheReports, type ReadReport } from "./report-cache.ts";

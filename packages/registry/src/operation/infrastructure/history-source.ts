@@ -1,8 +1,8 @@
 // The sources of the charts over time.
 
-import type { ApiHistory, HistoryPart, HistorySpan } from "../../schema/index.ts";
+import type { ApiHistory, HistoryPart, HistorySpan } from "../../base/schema/index.ts";
 
-/** `formatHistory` in schema/history.ts converts what a `History` returns. */
+/** `formatHistory` in base/schema/history.ts converts what a `History` returns. */
 export type HistorySource = (span: HistorySpan) => Promise<ApiHistory>;
 
 /** A part without a source has no series. The history of remote supernodes is added to `swarm`. */

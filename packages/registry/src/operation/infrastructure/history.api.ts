@@ -1,8 +1,8 @@
 // The recent history of a part, for the portal's charts. Harbor does not have this endpoint.
 
-import { failed } from "../../management/failure.ts";
-import { reply, route } from "../../management/route.ts";
-import { historyParts, historySchema, historySpans } from "../../schema/index.ts";
+import { failed } from "../../access/api/failure.ts";
+import { reply, route } from "../../access/api/route.ts";
+import { historyParts, historySchema, historySpans } from "../../base/schema/index.ts";
 import type { ReadHistory } from "./history-reader.ts";
 
 export interface HistoryDeps {

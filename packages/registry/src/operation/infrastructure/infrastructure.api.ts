@@ -1,16 +1,16 @@
 // Endpoints that Harbor does not have: P2P nodes and downloads, and the key-value store's health.
 
-import { failed } from "../../management/failure.ts";
+import { failed } from "../../access/api/failure.ts";
 import {
   comparatorOf,
   type Filtered,
   matcherOf,
   parseFilter,
   type SortFields,
-} from "../../management/filter.ts";
-import { type PageQuery, pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
-import type { ApiReply, ApiRequest, ListReply } from "../../management/route.ts";
-import { reply, route } from "../../management/route.ts";
+} from "../../access/api/filter.ts";
+import { type PageQuery, pagedReply, pageOf, pageQuery } from "../../access/api/paging.ts";
+import type { ApiReply, ApiRequest, ListReply } from "../../access/api/route.ts";
+import { reply, route } from "../../access/api/route.ts";
 import {
   type ApiKvStore,
   type ApiP2pDownload,
@@ -21,7 +21,7 @@ import {
   p2pDownloadSchema,
   p2pNodeSchema,
   p2pStatusSchema,
-} from "../../schema/index.ts";
+} from "../../base/schema/index.ts";
 import type { P2pNetwork } from "./p2p-network.core.ts";
 import type { ReadReport } from "./report-cache.ts";
 import type { KvReport } from "./sources.ts";

@@ -1,6 +1,6 @@
 import { deepEqual } from "node:assert/strict";
 import test from "node:test";
-import type { ApiSupernodeReport } from "../../schema/index.ts";
+import type { ApiSupernodeReport } from "../../base/schema/index.ts";
 import { mergeReadings } from "./p2p-network.core.ts";
 
 const traffic = (bytes: number) => ({

@@ -2,15 +2,15 @@
 
 import type { Reader, Store } from "@sampan/kv/txn";
 import { parseReference, parseRepositoryName } from "@sampan/oci/model";
-import type { Identity } from "../../auth/auth.ts";
-import { onlyRepositoryOf } from "../../auth/identity.ts";
-import { isAdmin, subjectsIn } from "../../auth/permissions/permissions.ts";
+import type { Identity } from "../../access/auth/auth.ts";
+import { onlyRepositoryOf } from "../../access/auth/identity.ts";
+import { isAdmin, subjectsIn } from "../../access/auth/permissions/permissions.ts";
+import { parseProjectName } from "../../base/core/project-name.ts";
+import { mayUseRepository, repositoriesFor } from "../../base/core/rbac.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import type { ApiRollOut, ApiRollOutView } from "../../base/schema/index.ts";
+import { findProjects } from "../../base/settings/projects/projects.store.ts";
 import { statManifest } from "../../content/manifests/manifests.ts";
-import { parseProjectName } from "../../core/project-name.ts";
-import { mayUseRepository, repositoriesFor } from "../../core/rbac.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import type { ApiRollOut, ApiRollOutView } from "../../schema/index.ts";
-import { findProjects } from "../projects/projects.store.ts";
 import type { Infrastructure } from "./sources.ts";
 
 export interface Viewer {

@@ -19,7 +19,7 @@ import type {
   ApiRollOutDetail,
   ApiRollOutNodePage,
   RollOutNodeState,
-} from "../../schema/index.ts";
+} from "../../base/schema/index.ts";
 
 export interface RollOutFilter {
   /** The exact repository, without the registry. */

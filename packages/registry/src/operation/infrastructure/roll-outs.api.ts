@@ -1,15 +1,15 @@
 // Which nodes have pulled an image. A roll-out that the caller may not see is treated as unknown.
 
 import { err, ok, type Result } from "@sampan/env";
-import { failed } from "../../management/failure.ts";
-import { pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
+import { failed } from "../../access/api/failure.ts";
+import { pagedReply, pageOf, pageQuery } from "../../access/api/paging.ts";
 import {
   type ApiReply,
   type ApiRequest,
   type Context,
   reply,
   route,
-} from "../../management/route.ts";
+} from "../../access/api/route.ts";
 import {
   type ApiRollOut,
   type ApiRollOutView,
@@ -20,7 +20,7 @@ import {
   rollOutSchema,
   rollOutSupernodeSchema,
   rollOutViewSchema,
-} from "../../schema/index.ts";
+} from "../../base/schema/index.ts";
 import type { FindViewer, Viewer } from "./roll-out-access.ts";
 import type { MergedRollOut } from "./roll-outs.core.ts";
 import type { RollOutReader } from "./roll-outs.ts";

@@ -5,15 +5,15 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import test, { type TestContext } from "node:test";
-import { admin } from "../../management/testing/api-world.ts";
+import { admin } from "../../access/api/testing/api-world.ts";
 import {
   type MatrixWorld,
   makeLimitedUser,
   makeRobot,
   withRegistry,
-} from "../../management/testing/matrix-world.ts";
-import { testImage } from "../../meta/testing/meta-world.ts";
-import type { ApiRollOut, ApiRollOutNode } from "../../schema/index.ts";
+} from "../../access/api/testing/matrix-world.ts";
+import { testImage } from "../../base/meta/testing/meta-world.ts";
+import type { ApiRollOut, ApiRollOutNode } from "../../base/schema/index.ts";
 import type { RollOutSource } from "./roll-out-source.ts";
 import type { Infrastructure } from "./sources.ts";
 

@@ -9,7 +9,7 @@ import type {
   ApiKvSite,
   HeatFigure,
   HeatSpan,
-} from "../../schema/index.ts";
+} from "../../base/schema/index.ts";
 
 export interface StoreFailure {
   /**

@@ -1,9 +1,9 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import test from "node:test";
 import { err, ok } from "@sampan/env";
-import { type AuthWorld, withAuth } from "../../auth/testing/auth-world.ts";
-import { type ApiRequest, type Context, withDeps } from "../../management/route.ts";
-import { setHold } from "../../meta/testing/holds.ts";
+import { type ApiRequest, type Context, withDeps } from "../../access/api/route.ts";
+import { type AuthWorld, withAuth } from "../../access/auth/testing/auth-world.ts";
+import { setHold } from "../../base/meta/testing/holds.ts";
 import { cacheStoreReads, storeRoutes } from "./store.api.ts";
 import type { StoreSource } from "./store-source.ts";
 

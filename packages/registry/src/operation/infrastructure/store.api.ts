@@ -1,9 +1,9 @@
 // A key-value cluster's sites, moves, traffic and backups, and the draining of its stores.
 
 import { type Clock, err, type Result } from "@sampan/env";
-import { failed } from "../../management/failure.ts";
-import { type ApiReply, type Context, read, reply, route } from "../../management/route.ts";
-import { readCopy } from "../../meta/copy.ts";
+import { failed } from "../../access/api/failure.ts";
+import { type ApiReply, type Context, read, reply, route } from "../../access/api/route.ts";
+import { readCopy } from "../../base/meta/copy.ts";
 import {
   arrayOf,
   heatFigures,
@@ -12,7 +12,7 @@ import {
   kvMovesSchema,
   kvRestoreTimesSchema,
   kvSiteSchema,
-} from "../../schema/index.ts";
+} from "../../base/schema/index.ts";
 import { cacheReports } from "./report-cache.ts";
 import type { StoreFailure, StoreResult, StoreSource } from "./store-source.ts";
 

@@ -5,7 +5,7 @@ import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
 import { createNodeEnv } from "@sampan/env/node";
-import type { ApiSupernode, ApiSwarmCa } from "../../schema/index.ts";
+import type { ApiSupernode, ApiSwarmCa } from "../../base/schema/index.ts";
 import { createSwarmKeys } from "./swarm-ca.ts";
 
 const env = createNodeEnv({ service: "test", log: { level: "error", format: "json" } });

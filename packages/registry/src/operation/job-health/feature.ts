@@ -3,9 +3,9 @@
 import type { Env } from "@sampan/env";
 import { bindChecks, type HealthCheck } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
-import { createEventChecks } from "../../events/events.health.ts";
-import type { Feature } from "../../management/feature.ts";
-import { createStallWatch } from "../../meta/health.ts";
+import type { Feature } from "../../access/api/feature.ts";
+import { createEventChecks } from "../../base/events/events.health.ts";
+import { createStallWatch } from "../../base/meta/health.ts";
 import { jobHung, jobQueuePaused, jobQueueStuck } from "./queues.health.ts";
 import { scheduleFailed } from "./schedules.health.ts";
 

@@ -1,15 +1,15 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import test from "node:test";
 import { createHealthMonitor } from "@sampan/env/health";
-import { createEventConsumers, type EventConsumer } from "../../events/consumer.ts";
-import { createSequencer } from "../../events/sequencer.ts";
-import { stopTasks } from "../../jobs/executions.ts";
-import type { JobKind } from "../../jobs/job-kind.ts";
-import { schedulerQueue, setPaused } from "../../jobs/queues.ts";
-import { setSchedule } from "../../jobs/schedules.ts";
-import { type JobWorld, testVendor, withJobs } from "../../jobs/testing/job-world.ts";
-import { runLoops } from "../../meta/loop-runner.ts";
-import { createJobChecks } from "./index.ts";
+import { createEventConsumers, type EventConsumer } from "../../base/events/consumer.ts";
+import { createSequencer } from "../../base/events/sequencer.ts";
+import { stopTasks } from "../../base/jobs/executions.ts";
+import type { JobKind } from "../../base/jobs/job-kind.ts";
+import { schedulerQueue, setPaused } from "../../base/jobs/queues.ts";
+import { setSchedule } from "../../base/jobs/schedules.ts";
+import { type JobWorld, testVendor, withJobs } from "../../base/jobs/testing/job-world.ts";
+import { runLoops } from "../../base/meta/loop-runner.ts";
+import { createJobChecks } from "./feature.ts";
 
 const kind: JobKind = {
   name: testVendor.type,

@@ -2,19 +2,19 @@
 
 import { type HealthCheck, type Problem, roughDuration } from "@sampan/env/health";
 import type { Snapshot } from "@sampan/kv/txn";
-import type { JobKind } from "../../jobs/job-kind.ts";
-import { isPaused, schedulerQueue } from "../../jobs/queues.ts";
+import type { JobKind } from "../../base/jobs/job-kind.ts";
+import { isPaused, schedulerQueue } from "../../base/jobs/queues.ts";
 import {
   jobSchedules,
   momentsRange,
   scheduleMoments,
   waitingRange,
   waitingTasks,
-} from "../../jobs/records.store.ts";
-import { listLeases } from "../../jobs/runs.ts";
-import { type CheckDeps, type FindStalls, stuckMs } from "../../meta/health.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { garbageCollection } from "../gc/collect.job.ts";
+} from "../../base/jobs/records.store.ts";
+import { listLeases } from "../../base/jobs/runs.ts";
+import { type CheckDeps, type FindStalls, stuckMs } from "../../base/meta/health.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { garbageCollection } from "../../content/gc/collect.job.ts";
 
 interface Deps extends CheckDeps {
   readonly kinds: readonly JobKind[];

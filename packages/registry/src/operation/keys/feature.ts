@@ -3,20 +3,20 @@
 import type { Env } from "@sampan/env";
 import { bindChecks } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
-import type { Feature } from "../../management/feature.ts";
-import { epochsOf } from "../../meta/epoch.ts";
-import { masterKeysOf } from "../../meta/master-keys.ts";
-import { ignoreUnreadable } from "../../meta/record-bytes.ts";
+import type { Feature } from "../../access/api/feature.ts";
+import { replaceRevivedKey } from "../../access/keys/lost-revocations.ts";
+import type { SwarmKeys } from "../../access/keys/swarm-keys.ts";
+import { epochsOf } from "../../base/meta/epoch.ts";
+import { masterKeysOf } from "../../base/meta/master-keys.ts";
+import { ignoreUnreadable } from "../../base/meta/record-bytes.ts";
 import { createKeyRoutes } from "./keys.api.ts";
 import { keyRotationStuck, masterKeyMissing, masterKeyUnused } from "./keys.health.ts";
-import { replaceRevivedKey } from "./lost-revocations.ts";
 import { createRotationJob } from "./rotation.job.ts";
 import { secretUnreadable } from "./secrets.health.ts";
-import type { SwarmKeys } from "./swarm-keys.ts";
 
-export { createMasterKeys, type MasterKeys } from "../../meta/master-keys.ts";
+export type { SwarmKeys } from "../../access/keys/swarm-keys.ts";
+export { createMasterKeys, type MasterKeys } from "../../base/meta/master-keys.ts";
 export { checkMasterKey, protectKeys } from "./startup.ts";
-export type { SwarmKeys } from "./swarm-keys.ts";
 
 export function createKeysFeature(
   env: Env,

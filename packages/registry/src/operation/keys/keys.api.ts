@@ -2,19 +2,25 @@
 
 import { ok } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
-import { actorOf } from "../../auth/identity.ts";
-import { commitFailed, failed } from "../../management/failure.ts";
-import type { ApiReply, Context, ListReply } from "../../management/route.ts";
-import { reply, route } from "../../management/route.ts";
-import { isoTime } from "../../management/time.ts";
-import { type MasterKey, masterKeysOf } from "../../meta/master-keys.ts";
-import { runTransaction } from "../../meta/outcome.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { type ApiKey, type KeyKind, keyRotationSchema, keySchema } from "../../schema/keys.ts";
-import { rollCall } from "../pulls/roll-call.ts";
-import { type RingKind, readMasterId, readRing, ringKinds, type StoredKey } from "./rings.store.ts";
+import { commitFailed, failed } from "../../access/api/failure.ts";
+import type { ApiReply, Context, ListReply } from "../../access/api/route.ts";
+import { reply, route } from "../../access/api/route.ts";
+import { actorOf } from "../../access/auth/identity.ts";
+import {
+  type RingKind,
+  readMasterId,
+  readRing,
+  ringKinds,
+  type StoredKey,
+} from "../../access/keys/rings.store.ts";
+import type { SwarmKeys } from "../../access/keys/swarm-keys.ts";
+import { type MasterKey, masterKeysOf } from "../../base/meta/master-keys.ts";
+import { runTransaction } from "../../base/meta/outcome.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { type ApiKey, type KeyKind, keyRotationSchema, keySchema } from "../../base/schema/keys.ts";
+import { isoTime } from "../../base/schema/time.ts";
+import { rollCall } from "../../content/pulls/roll-call.ts";
 import { auditKey, describeBlockers, lacksKey, rotate } from "./rotation.ts";
-import type { SwarmKeys } from "./swarm-keys.ts";
 
 /** The last time that RFC 3339 can express. `token_expiration` has no upper limit. */
 const latestMs = Date.UTC(9999, 11, 31);

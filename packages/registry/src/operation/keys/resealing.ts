@@ -4,20 +4,20 @@
 
 import { type Env, IoError, ok } from "@sampan/env";
 import type { Entry, Store } from "@sampan/kv/txn";
-import { featureBytes, under } from "../../meta/keys.ts";
-import { masterKeysOf } from "../../meta/master-keys.ts";
-import { runTransaction } from "../../meta/outcome.ts";
-import { decodeVersionedJson, encodeJson, readable } from "../../meta/record-bytes.ts";
-import { scanPages } from "../../meta/scan-pages.ts";
-import { lastNumbers } from "../../meta/settings.ts";
-import { oneSnapshot, withSnapshot } from "../../meta/snapshot.ts";
-import { sessionRecords } from "../logins/sessions.store.ts";
-import { remoteRegistries } from "../registries/remote-registries.store.ts";
-import { userRecords } from "../users/tables.store.ts";
-import { hideStoredAddresses } from "../webhooks/hidden-addresses.ts";
-import { unwrapRing } from "./open-keys.store.ts";
-import type { Ring } from "./rings.store.ts";
-import { reseal, type Secret, sealedMarks, sealWith } from "./sealed-secrets.ts";
+import { unwrapRing } from "../../access/keys/open-keys.store.ts";
+import type { Ring } from "../../access/keys/rings.store.ts";
+import { reseal, type Secret, sealedMarks, sealWith } from "../../access/keys/sealed-secrets.ts";
+import { sessionRecords } from "../../access/logins/sessions.store.ts";
+import { userRecords } from "../../access/users/tables.store.ts";
+import { featureBytes, under } from "../../base/meta/keys.ts";
+import { masterKeysOf } from "../../base/meta/master-keys.ts";
+import { runTransaction } from "../../base/meta/outcome.ts";
+import { decodeVersionedJson, encodeJson, readable } from "../../base/meta/record-bytes.ts";
+import { scanPages } from "../../base/meta/scan-pages.ts";
+import { lastNumbers } from "../../base/meta/settings.ts";
+import { oneSnapshot, withSnapshot } from "../../base/meta/snapshot.ts";
+import { hideStoredAddresses } from "../../delivery/webhooks/hidden-addresses.ts";
+import { remoteRegistries } from "../../remote/registries/remote-registries.store.ts";
 
 /** These have many records and no secrets. A new feature is searched unless it is added here. */
 const skippedFeatures: readonly number[] = [

@@ -2,12 +2,18 @@
 // registry runs this. Each step is idempotent, so none needs a lease and any can resume after a crash.
 
 import { type Env, ok } from "@sampan/env";
-import { type Fail, type Loop, loop } from "../../meta/loop.ts";
-import { runTransaction } from "../../meta/outcome.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { rollCall } from "../pulls/roll-call.ts";
-import { hasEnded } from "./open-keys.store.ts";
-import { putRing, type Ring, type RingKind, readRing, ringKinds } from "./rings.store.ts";
+import { hasEnded } from "../../access/keys/open-keys.store.ts";
+import {
+  putRing,
+  type Ring,
+  type RingKind,
+  readRing,
+  ringKinds,
+} from "../../access/keys/rings.store.ts";
+import { type Fail, type Loop, loop } from "../../base/meta/loop.ts";
+import { runTransaction } from "../../base/meta/outcome.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { rollCall } from "../../content/pulls/roll-call.ts";
 import { auditKey, firstProtection, type KeyDeps, lacksKey, rotate } from "./rotation.ts";
 
 const intervalMs = 10_000;

@@ -3,21 +3,13 @@
 
 import { type Env, err, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
-import { createOutbox } from "../../events/outbox.ts";
-import type { MasterKey, MasterKeys } from "../../meta/master-keys.ts";
-import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import type { KeyKind } from "../../schema/keys.ts";
-import { readConfiguration } from "../configuration/configuration.store.ts";
-import { listCounters } from "../pulls/counters.store.ts";
-import type { CounterRecord } from "../pulls/tables.store.ts";
-import { mayHaveAddresses } from "../webhooks/hidden-addresses.ts";
 import {
   generateKey,
   type OpenKey,
   requireMaster,
   unwrapRing,
   wrapRing,
-} from "./open-keys.store.ts";
+} from "../../access/keys/open-keys.store.ts";
 import {
   keyRings,
   putRing,
@@ -25,7 +17,15 @@ import {
   readMasterId,
   readRing,
   ringKinds,
-} from "./rings.store.ts";
+} from "../../access/keys/rings.store.ts";
+import { createOutbox } from "../../base/events/outbox.ts";
+import type { MasterKey, MasterKeys } from "../../base/meta/master-keys.ts";
+import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
+import type { KeyKind } from "../../base/schema/keys.ts";
+import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
+import { listCounters } from "../../content/pulls/counters.store.ts";
+import type { CounterRecord } from "../../content/pulls/tables.store.ts";
+import { mayHaveAddresses } from "../../delivery/webhooks/hidden-addresses.ts";
 
 export interface KeyDeps {
   readonly store: Store;

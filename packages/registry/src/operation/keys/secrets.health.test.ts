@@ -5,8 +5,8 @@ import type { AddressInfo } from "node:net";
 import { after } from "node:test";
 import type { Finding } from "@sampan/env/health";
 import { TOTP } from "otpauth";
-import { check } from "../../management/testing/api-world.ts";
-import { createMasterKeys } from "../../meta/master-keys.ts";
+import { check } from "../../access/api/testing/api-world.ts";
+import { createMasterKeys } from "../../base/meta/master-keys.ts";
 import { checkMasterKey, protectKeys } from "./startup.ts";
 
 /** Passes for a registry, a scanner and a preheat instance. */

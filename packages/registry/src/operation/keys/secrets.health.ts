@@ -3,15 +3,15 @@
 
 import { type HealthCheck, type Problem, shellWord } from "@sampan/env/health";
 import type { Reader, Store } from "@sampan/kv/txn";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { readSealedSecrets } from "../configuration/configuration.store.ts";
-import { listInstances } from "../preheat/records.store.ts";
-import { listRemoteRegistries } from "../registries/remote-registries.store.ts";
-import { listRegistrations } from "../scanners/registrations.store.ts";
-import { listUsers } from "../users/users.store.ts";
-import { listPolicies } from "../webhooks/policies.store.ts";
-import { readRing } from "./rings.store.ts";
-import { keyOfSecret } from "./sealed-secrets.ts";
+import { readRing } from "../../access/keys/rings.store.ts";
+import { keyOfSecret } from "../../access/keys/sealed-secrets.ts";
+import { listUsers } from "../../access/users/users.store.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { readSealedSecrets } from "../../base/settings/system/configuration.store.ts";
+import { listInstances } from "../../delivery/preheat/records.store.ts";
+import { listPolicies } from "../../delivery/webhooks/policies.store.ts";
+import { listRemoteRegistries } from "../../remote/registries/remote-registries.store.ts";
+import { listRegistrations } from "../../security/scanners/registrations.store.ts";
 
 interface Holder {
   readonly object: string;

@@ -1,10 +1,10 @@
 // Gives an upgraded installation the defaults of a new one.
 
-import { keptProjects } from "../features/projects/deleted-projects.store.ts";
-import { type Project, projectRecords } from "../features/projects/tables.store.ts";
-import { signerLists } from "../features/signing/signers.store.ts";
-import { defaultStarts } from "../meta/default-starts.ts";
-import { withLenientSettings } from "../schema/project-settings.ts";
+import { defaultStarts } from "../../base/meta/default-starts.ts";
+import { withLenientSettings } from "../../base/schema/project-settings.ts";
+import { keptProjects } from "../../base/settings/projects/deleted-projects.store.ts";
+import { type Project, projectRecords } from "../../base/settings/projects/tables.store.ts";
+import { signerLists } from "../../security/signing/signers.store.ts";
 import type { Migration } from "./migration.store.ts";
 import { groupAgeDefault, pullDefault } from "./retired-tables.store.ts";
 

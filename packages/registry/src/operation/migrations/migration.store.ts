@@ -2,11 +2,11 @@
 
 import { type Env, errorMessage, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
-import { text } from "../meta/key-formats.ts";
-import { type CommitFailure, runTransaction } from "../meta/outcome.ts";
-import { isUnreadable } from "../meta/record-bytes.ts";
-import { snapshotPerRead, withSnapshot } from "../meta/snapshot.ts";
-import { empty, type Table, table } from "../meta/table.ts";
+import { text } from "../../base/meta/key-formats.ts";
+import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
+import { isUnreadable } from "../../base/meta/record-bytes.ts";
+import { snapshotPerRead, withSnapshot } from "../../base/meta/snapshot.ts";
+import { empty, type Table, table } from "../../base/meta/table.ts";
 
 /** Backups include these records, so the start after a restore runs what the backup lacks. */
 export const doneMigrations = table({

@@ -1,16 +1,16 @@
 // The migrations that end the use of a store by earlier releases.
 
 import { ok } from "@sampan/env";
+import { newestFormat, raiseFormat } from "../../base/meta/format.ts";
+import { featurePrefix, under } from "../../base/meta/keys.ts";
+import { scanPages } from "../../base/meta/scan-pages.ts";
+import { snapshotPerRead } from "../../base/meta/snapshot.ts";
+import { putItems } from "../../base/settings/system/items.store.ts";
 import {
   repairPauseMs,
   repairRepositories,
-} from "../features/artifacts/list-index/repair.store.ts";
-import { putItems } from "../features/configuration/items.store.ts";
-import { isUsedBy050 } from "../features/system/last-release.store.ts";
-import { newestFormat, raiseFormat } from "../meta/format.ts";
-import { featurePrefix, under } from "../meta/keys.ts";
-import { scanPages } from "../meta/scan-pages.ts";
-import { snapshotPerRead } from "../meta/snapshot.ts";
+} from "../../content/artifacts/list-index/repair.store.ts";
+import { isUsedBy050 } from "../system/last-release.store.ts";
 import type { Migration } from "./migration.store.ts";
 
 /** No format is refused by 0.5.0 and opened by 0.6.0. So 0.5.0 is kept out at once only if it ran last. */

@@ -1,9 +1,9 @@
 // The records by which release 0.6.0 and earlier ones told new installations from upgraded ones. Only
 // migrations read them. They stay in the store, because a registry of 0.6.0 may share it.
 
-import { single } from "../meta/key-formats.ts";
-import { empty, setting, table } from "../meta/table.ts";
-import { raw } from "../meta/value-formats.ts";
+import { single } from "../../base/meta/key-formats.ts";
+import { empty, setting, table } from "../../base/meta/table.ts";
+import { raw } from "../../base/meta/value-formats.ts";
 
 export const overridesMigrated = table({
   prefix: ["routing", 4],

@@ -3,17 +3,10 @@
 import { err, ok } from "@sampan/env";
 import type { Snapshot } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import {
-  changeConfiguration,
-  readConfiguration,
-} from "../features/configuration/configuration.store.ts";
-import { allProjects } from "../features/projects/projects.store.ts";
-import { addressOf } from "../features/registries/registry-type.core.ts";
-import { findRemoteRegistry } from "../features/registries/remote-registries.store.ts";
-import { listPolicies } from "../features/replication/policies/policies.store.ts";
-import { dockerHub, parseMirrorHost } from "../features/routing/hosts.core.ts";
-import { setLocalName, sharedProject } from "../features/routing/local-names.store.ts";
-import { cachedNames } from "../features/routing/mirrored-names.store.ts";
+import { findUserById } from "../../access/users/users.store.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { listIds } from "../../base/meta/table-scans.ts";
+import { setLocalName, sharedProject } from "../../base/settings/projects/local-names.store.ts";
 import {
   hasMirrorClients,
   hasMirrorHosts,
@@ -22,18 +15,25 @@ import {
   mirroredNames,
   mirrors,
   reservedNames,
-} from "../features/routing/names.store.ts";
-import { isOverridden, overrides } from "../features/routing/overrides.store.ts";
+} from "../../base/settings/projects/names.store.ts";
+import { allProjects } from "../../base/settings/projects/projects.store.ts";
+import {
+  changeConfiguration,
+  readConfiguration,
+} from "../../base/settings/system/configuration.store.ts";
+import { dockerHub, parseMirrorHost } from "../../base/settings/values/hosts.core.ts";
+import { addressOf } from "../../remote/registries/registry-type.core.ts";
+import { findRemoteRegistry } from "../../remote/registries/remote-registries.store.ts";
+import { listPolicies } from "../../remote/replication/policies/policies.store.ts";
+import { cachedNames } from "../../remote/routing/mirrored-names.store.ts";
+import { isOverridden, overrides } from "../../remote/routing/overrides.store.ts";
 import {
   hasSharedName,
   isDecidedLocal,
   isLocalNamespace,
   isOwned,
   repositoriesOf,
-} from "../features/routing/sources.store.ts";
-import { findUserById } from "../features/users/users.store.ts";
-import { withSnapshot } from "../meta/snapshot.ts";
-import { listIds } from "../meta/table-scans.ts";
+} from "../../remote/routing/sources.store.ts";
 import type { Migration } from "./migration.store.ts";
 import { declaredHosts, overridesMigrated } from "./retired-tables.store.ts";
 

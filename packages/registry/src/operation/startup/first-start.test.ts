@@ -7,13 +7,13 @@ import { createNodeEnv } from "@sampan/env/node";
 import { openTestStore } from "@sampan/kv/client/testing";
 import { createMemoryEngine } from "@sampan/kv/engine/memory";
 import type { Store } from "@sampan/kv/txn";
-import { saveExternalUser } from "../features/users/external-users.store.ts";
-import { changeUser, createUser } from "../features/users/users.store.ts";
-import { createAuth } from "./auth.ts";
+import { createAuth } from "../../access/auth/auth.ts";
+import { createPasswords, generatePassword } from "../../access/auth/passwords/passwords.ts";
+import { productionCosts } from "../../access/auth/passwords/scrypt-costs.ts";
+import { basic } from "../../access/auth/testing/auth-world.ts";
+import { saveExternalUser } from "../../access/users/external-users.store.ts";
+import { changeUser, createUser } from "../../access/users/users.store.ts";
 import { initialise, resetPassword } from "./first-start.ts";
-import { createPasswords, generatePassword } from "./passwords/passwords.ts";
-import { productionCosts } from "./passwords/scrypt-costs.ts";
-import { basic } from "./testing/auth-world.ts";
 
 async function withStore(body: (env: Env, store: Store) => Promise<void>): Promise<void> {
   const stream = { write: () => undefined };

@@ -3,17 +3,26 @@
 
 import { assert, type Env, err, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { repairRecord } from "../features/damaged-records/records.store.ts";
-import { removeFactor } from "../features/second-factor/second-factor.store.ts";
-import { install } from "../features/system/installation.store.ts";
-import { saveTrashSettings, type TrashSettings } from "../features/trash/period/period.store.ts";
-import { setPasswordHash } from "../features/users/password.store.ts";
-import { userRecords } from "../features/users/tables.store.ts";
-import { findUser } from "../features/users/users.store.ts";
-import { type FormatFailure, formatRecord, formatVersion, isInstalled } from "../meta/format.ts";
-import { type CommitFailure, runTransaction } from "../meta/outcome.ts";
-import { isUnreadable } from "../meta/record-bytes.ts";
-import { withSnapshot } from "../meta/snapshot.ts";
+import {
+  createPasswords,
+  generatePassword,
+  passwordWeakness,
+} from "../../access/auth/passwords/passwords.ts";
+import { removeFactor } from "../../access/second-factor/second-factor.store.ts";
+import { setPasswordHash } from "../../access/users/password.store.ts";
+import { userRecords } from "../../access/users/tables.store.ts";
+import { findUser } from "../../access/users/users.store.ts";
+import {
+  type FormatFailure,
+  formatRecord,
+  formatVersion,
+  isInstalled,
+} from "../../base/meta/format.ts";
+import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
+import { isUnreadable } from "../../base/meta/record-bytes.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { saveTrashSettings, type TrashSettings } from "../../content/trash/period/period.store.ts";
+import { repairRecord } from "../damaged-records/records.store.ts";
 import {
   pendingMigration,
   type UpgradeOptions,
@@ -21,7 +30,7 @@ import {
 } from "../migrations/format/upgrade.store.ts";
 import { startMigrations } from "../migrations/list.store.ts";
 import { pendingMigrations, runMigrations } from "../migrations/migration.store.ts";
-import { createPasswords, generatePassword, passwordWeakness } from "./passwords/passwords.ts";
+import { install } from "./installation.store.ts";
 
 export interface Initialised {
   /** True if this start created the registry, false if it already existed. */

@@ -4,16 +4,21 @@
 import type { Result } from "@sampan/env";
 import { assert, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { ProjectName } from "../../core/project-name.ts";
-import { createOutbox } from "../../events/outbox.ts";
-import { checkFormat, type FormatFailure, formatRecord, newestFormat } from "../../meta/format.ts";
-import type { CommitFailure } from "../../meta/outcome.ts";
-import { runTransaction } from "../../meta/outcome.ts";
-import { skipMigrations } from "../../migrations/list.store.ts";
-import { addProject } from "../projects/project-creation.store.ts";
-import { type TrashSettings, trashSettings } from "../trash/period/period.store.ts";
-import { adminId, adminName } from "../users/tables.store.ts";
-import { addUser, findUser } from "../users/users.store.ts";
+import { adminId, adminName } from "../../access/users/tables.store.ts";
+import { addUser, findUser } from "../../access/users/users.store.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { createOutbox } from "../../base/events/outbox.ts";
+import {
+  checkFormat,
+  type FormatFailure,
+  formatRecord,
+  newestFormat,
+} from "../../base/meta/format.ts";
+import type { CommitFailure } from "../../base/meta/outcome.ts";
+import { runTransaction } from "../../base/meta/outcome.ts";
+import { type TrashSettings, trashSettings } from "../../content/trash/period/period.store.ts";
+import { addProject } from "../../projects/lifecycle/project-creation.store.ts";
+import { skipMigrations } from "../migrations/list.store.ts";
 
 const libraryName = "library" as ProjectName;
 

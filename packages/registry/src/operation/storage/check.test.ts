@@ -4,11 +4,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { IoError } from "@sampan/env";
 import { computeDigest, type Digest } from "@sampan/oci/model";
-import type { BlobLocation, BlobStore } from "../../blobs/blobs.ts";
-import { createMemoryBlobs } from "../../blobs/memory.ts";
-import { readBlobBody } from "../../blobs/whole-body.ts";
-import { commitBlob } from "../../content/blobs/blob-links.ts";
-import { deleteManifest } from "../../content/manifests/manifest-removal.ts";
+import type { BlobLocation, BlobStore } from "../../base/blobs/blobs.ts";
+import { createMemoryBlobs } from "../../base/blobs/memory.ts";
+import { readBlobBody } from "../../base/blobs/whole-body.ts";
 import {
   isStored,
   type MetaWorld,
@@ -20,7 +18,9 @@ import {
   testIndex,
   value,
   withMeta,
-} from "../../meta/testing/meta-world.ts";
+} from "../../base/meta/testing/meta-world.ts";
+import { commitBlob } from "../../content/blobs/blob-links.ts";
+import { deleteManifest } from "../../content/manifests/manifest-removal.ts";
 import { createStoreCheck, type StoreCheck } from "./check.ts";
 
 const repo = repository("library/app");

@@ -5,14 +5,14 @@
 import type { Env } from "@sampan/env";
 import type { Key, Store } from "@sampan/kv/txn";
 import type { Digest, DigestAlgorithm } from "@sampan/oci/model";
-import type { BlobBody, BlobStore } from "../../blobs/blobs.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { describeUses, isUsed } from "./affected-images.store.ts";
-import { findIncompleteIndexes } from "./missing-children.store.ts";
-import { listStored, type StoredRecord } from "./stored.store.ts";
-import { addSuspects, type Suspect, suspectAt } from "./suspects.store.ts";
+import type { BlobBody, BlobStore } from "../../base/blobs/blobs.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { describeUses, isUsed } from "../../content/damage/affected-images.store.ts";
+import { findIncompleteIndexes } from "../../content/damage/missing-children.store.ts";
+import { listStored, type StoredRecord } from "../../content/damage/stored.store.ts";
+import { addSuspects, type Suspect, suspectAt } from "../../content/damage/suspects.store.ts";
+import { type Damage, verifyStored } from "../../content/damage/verification.ts";
 import { findUnreadable } from "./unreadable-records.store.ts";
-import { type Damage, verifyStored } from "./verification.ts";
 
 export interface Finding {
   readonly kind: "blob" | "manifest" | "record";

@@ -7,31 +7,31 @@ import { IoError, ok } from "@sampan/env";
 import { SingleFlight } from "@sampan/env/async";
 import { computeDigest } from "@sampan/oci/model";
 import { copyArtifact } from "@sampan/oci/remote";
-import { overriding } from "../../blobs/overriding.ts";
-import { readBlobBody } from "../../blobs/whole-body.ts";
+import { overriding } from "../../base/blobs/overriding.ts";
+import { readBlobBody } from "../../base/blobs/whole-body.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { repository, tag, value } from "../../base/meta/testing/meta-world.ts";
+import { createArtifactContent } from "../../content/artifacts/artifact-content.ts";
+import { deleteArtifact } from "../../content/artifacts/deletion/artifact-removal.store.ts";
 import { blobRecords } from "../../content/blobs/blob-records.ts";
-import { tagRecords } from "../../content/manifests/manifest-records.ts";
-import { deleteManifest } from "../../content/manifests/manifest-removal.ts";
+import { readBlobRecord } from "../../content/damage/damage.store.ts";
+import { listDamaged } from "../../content/damage/stored.store.ts";
+import { listSuspects } from "../../content/damage/suspects.store.ts";
+import { damage as damageContent } from "../../content/damage/testing/damaging.ts";
+import { reportSuspect } from "../../content/damage/verification.ts";
 import {
   manifestOf,
   ociManifest,
   type RegistryWorld,
   worldTest,
-} from "../../distribution/testing/registry-world.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { repository, tag, value } from "../../meta/testing/meta-world.ts";
-import { createArtifactContent } from "../artifacts/artifact-content.ts";
-import { deleteArtifact } from "../artifacts/deletion/artifact-removal.store.ts";
-import { createHold } from "../backup/holds.store.ts";
-import { readHeldBlob } from "../backup/reading.ts";
-import { saveTrashSettings } from "../trash/period/period.store.ts";
+} from "../../content/distribution/testing/registry-world.ts";
+import { tagRecords } from "../../content/manifests/manifest-records.ts";
+import { deleteManifest } from "../../content/manifests/manifest-removal.ts";
+import { saveTrashSettings } from "../../content/trash/period/period.store.ts";
+import { createHold } from "../../recovery/backup/holds.store.ts";
+import { readHeldBlob } from "../../recovery/backup/reading.ts";
 import { createStoreCheck } from "./check.ts";
 import { blobStoreEmpty, contentDamaged } from "./damage.health.ts";
-import { readBlobRecord } from "./damage.store.ts";
-import { listDamaged } from "./stored.store.ts";
-import { listSuspects } from "./suspects.store.ts";
-import { damage as damageContent } from "./testing/damaging.ts";
-import { reportSuspect } from "./verification.ts";
 
 /** It is large enough to have piece hashes. */
 const layer = Buffer.alloc(1_500_000, "layer");

@@ -4,20 +4,29 @@
 import type { Env } from "@sampan/env";
 import { Semaphore, type SingleFlight, waitAtMost } from "@sampan/env/async";
 import type { HealthCheck, Problem } from "@sampan/env/health";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { describeUses, isUsed } from "./affected-images.store.ts";
-import { dismissDenied, listDenied } from "./denied.store.ts";
-import { findIncompleteIndexes } from "./missing-children.store.ts";
-import { dismissSuspects, readStored, type StoredRecord } from "./stored.store.ts";
-import { listSuspects, type Suspect, type SuspectsPage, tidySuspects } from "./suspects.store.ts";
-import { findUnreadable } from "./unreadable-records.store.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { describeUses, isUsed } from "../../content/damage/affected-images.store.ts";
+import { dismissDenied, listDenied } from "../../content/damage/denied.store.ts";
+import { findIncompleteIndexes } from "../../content/damage/missing-children.store.ts";
+import {
+  dismissSuspects,
+  readStored,
+  type StoredRecord,
+} from "../../content/damage/stored.store.ts";
+import {
+  listSuspects,
+  type Suspect,
+  type SuspectsPage,
+  tidySuspects,
+} from "../../content/damage/suspects.store.ts";
 import {
   type Damage,
   type Fault,
   findDenial,
   type VerificationDeps,
   verifyStored,
-} from "./verification.ts";
+} from "../../content/damage/verification.ts";
+import { findUnreadable } from "./unreadable-records.store.ts";
 
 interface Deps extends VerificationDeps {
   readonly env: Env;

@@ -3,8 +3,9 @@
 import type { Env } from "@sampan/env";
 import { SingleFlight } from "@sampan/env/async";
 import { bindChecks } from "@sampan/env/health";
-import type { Feature } from "../../management/feature.ts";
-import { withDeps } from "../../management/route.ts";
+import type { Feature } from "../../access/api/feature.ts";
+import { withDeps } from "../../access/api/route.ts";
+import type { Fault } from "../../content/damage/verification.ts";
 import { repairRoutes } from "../damaged-records/repair.api.ts";
 import { createStoreCheck, type StoreCheckDeps, type StoreCheckOptions } from "./check.ts";
 import { blobStoreEmpty, contentDamaged, contentUnreadable } from "./damage.health.ts";
@@ -15,7 +16,6 @@ import { scrubRoutes } from "./scrub/scrub.api.ts";
 import { scrubOverdue } from "./scrub/scrub.health.ts";
 import { createScrub } from "./scrub/scrub.job.ts";
 import { storageRoutes } from "./storage.api.ts";
-import type { Fault } from "./verification.ts";
 
 export function createStorageFeature(
   env: Env,

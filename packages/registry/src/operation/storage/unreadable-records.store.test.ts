@@ -4,20 +4,11 @@ import { deepEqual, equal, fail, match, ok } from "node:assert/strict";
 import test from "node:test";
 import type { Key, Range, Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { blobRecords } from "../../content/blobs/blob-records.ts";
-import { manifestContents, manifestOutlines } from "../../content/manifests/content-records.ts";
-import {
-  manifestLinks,
-  referrerRecords,
-  tagRecords,
-} from "../../content/manifests/manifest-records.ts";
-import { blobLinks } from "../../content/references.ts";
-import { repositoryRecords } from "../../content/repositories/repositories.ts";
-import { manifestTags } from "../../content/tags/tag-times.ts";
-import type { ProjectName } from "../../core/project-name.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { collect } from "../../meta/testing/deletion-world.ts";
-import { brokenInvariants } from "../../meta/testing/invariants.ts";
+import { memberRecords } from "../../access/members/tables.store.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { collect } from "../../base/meta/testing/deletion-world.ts";
+import { brokenInvariants } from "../../base/meta/testing/invariants.ts";
 import {
   digestOf,
   pushImage,
@@ -25,26 +16,40 @@ import {
   tag,
   testImage,
   withMeta,
-} from "../../meta/testing/meta-world.ts";
-import type { ApiStoreCheck } from "../../schema/index.ts";
-import { openSession } from "../backup/source.ts";
-import { deleteUntagged } from "../gc/untagged.ts";
-import { labelNames } from "../labels/tables.store.ts";
-import { memberRecords } from "../members/tables.store.ts";
-import { pullTimes } from "../pulls/tables.store.ts";
-import { quotaRecords } from "../quotas/tables.store.ts";
-import { countUsage } from "../quotas/usage-count.store.ts";
+} from "../../base/meta/testing/meta-world.ts";
+import type { ApiStoreCheck } from "../../base/schema/index.ts";
+import { scanRecords } from "../../content/assessments/scan-records.store.ts";
+import { blobRecords } from "../../content/blobs/blob-records.ts";
+import { deleteUntagged } from "../../content/gc/untagged.ts";
+import { labelNames } from "../../content/labels/tables.store.ts";
+import { manifestContents, manifestOutlines } from "../../content/manifests/content-records.ts";
+import {
+  manifestLinks,
+  referrerRecords,
+  tagRecords,
+} from "../../content/manifests/manifest-records.ts";
+import { pullTimes } from "../../content/pulls/tables.store.ts";
+import { quotaRecords } from "../../content/quotas/tables.store.ts";
+import { countUsage } from "../../content/quotas/usage-count.store.ts";
+import { blobLinks } from "../../content/references.ts";
+import { repositoryRecords } from "../../content/repositories/repositories.ts";
+import { manifestTags } from "../../content/tags/tag-times.ts";
+import { entryMembers, listedEntries } from "../../content/trash/entries/records.store.ts";
 import {
   exists,
   pushAt,
   ruleOf,
   runPolicy,
   setPolicy,
-} from "../retention/testing/retention-world.ts";
-import { scanRecords } from "../scanning/records/scan-records.store.ts";
-import { entryMembers, listedEntries } from "../trash/entries/records.store.ts";
-import { checkApi, digestAt, entriesIn, pushSigned } from "../trash/testing/restore-world.ts";
-import { webhookPolicies } from "../webhooks/policies.store.ts";
+} from "../../delivery/retention/testing/retention-world.ts";
+import { webhookPolicies } from "../../delivery/webhooks/policies.store.ts";
+import {
+  checkApi,
+  digestAt,
+  entriesIn,
+  pushSigned,
+} from "../../projects/undo/testing/restore-world.ts";
+import { openSession } from "../../recovery/backup/source.ts";
 
 type Signed = Awaited<ReturnType<typeof pushSigned>>;
 

@@ -3,13 +3,13 @@
 import { errorMessage } from "@sampan/env";
 import type { Entry, Key, Reader } from "@sampan/kv/txn";
 import { type Digest, parseDigest } from "@sampan/oci/model";
+import { keyAfter, under } from "../../base/meta/keys.ts";
+import { empty } from "../../base/meta/table.ts";
+import type { AnyTable } from "../../base/meta/table-list.ts";
+import { findLostRows } from "../../content/artifacts/list-index/repair.store.ts";
 import { pushTimeRows } from "../../content/manifests/list-rows.ts";
-import { tableOf, tables } from "../../content/tables.ts";
-import { keyAfter, under } from "../../meta/keys.ts";
-import { empty } from "../../meta/table.ts";
-import type { AnyTable } from "../../meta/table-list.ts";
-import { findLostRows } from "../artifacts/list-index/repair.store.ts";
 import { nameOf, whyUnreadable } from "../damaged-records/records.store.ts";
+import { tableOf, tables } from "../tables.ts";
 
 export interface UnreadableRecord {
   /** Absent for a missing row of an index. */

@@ -3,9 +3,9 @@
 
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { BlobStore } from "../../blobs/blobs.ts";
-import type { Feature } from "../../management/feature.ts";
-import { withDeps } from "../../management/route.ts";
+import type { Feature } from "../../access/api/feature.ts";
+import { withDeps } from "../../access/api/route.ts";
+import type { BlobStore } from "../../base/blobs/blobs.ts";
 import { swarmJobRoutes } from "./jobs.api.ts";
 import { swarmNodeRoutes } from "./nodes.api.ts";
 import { createSupernodes, type JobPorts } from "./supernodes.ts";

@@ -2,9 +2,9 @@
 
 import { equal, match } from "node:assert/strict";
 import { test } from "node:test";
-import { admin } from "../../management/testing/api-world.ts";
-import { withRegistry } from "../../management/testing/matrix-world.ts";
-import { copyRecord } from "../../public/meta.ts";
+import { admin } from "../../access/api/testing/api-world.ts";
+import { withRegistry } from "../../access/api/testing/matrix-world.ts";
+import { copyRecord } from "../../meta.ts";
 
 test("a copy refuses a preheat and a backup, and names the command that ends the hold", () =>
   withRegistry(async ({ store, send }) => {

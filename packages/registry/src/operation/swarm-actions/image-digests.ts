@@ -2,7 +2,7 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import type { BlobStore } from "../../blobs/blobs.ts";
+import type { BlobStore } from "../../base/blobs/blobs.ts";
 import { readStoredManifest } from "../../content/manifests/manifest-kinds.ts";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { statManifest } from "../../content/manifests/manifests.ts";

@@ -3,13 +3,11 @@
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import { parseReference, parseRepositoryName } from "@sampan/oci/model";
-import { createPreheatCredentials } from "../../auth/tokens/preheat-credential.ts";
-import type { BlobStore } from "../../blobs/blobs.ts";
-import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
-import { statManifest } from "../../content/manifests/manifests.ts";
-import { commitFailed, failed } from "../../management/failure.ts";
-import { type ApiReply, read, reply, route } from "../../management/route.ts";
-import { readReasonToWait, waitingText } from "../../meta/hold.ts";
+import { commitFailed, failed } from "../../access/api/failure.ts";
+import { type ApiReply, read, reply, route } from "../../access/api/route.ts";
+import { createPreheatCredentials } from "../../access/auth/tokens/preheat-credential.ts";
+import type { BlobStore } from "../../base/blobs/blobs.ts";
+import { readReasonToWait, waitingText } from "../../base/meta/hold.ts";
 import {
   type ApiSwarmImage,
   type ApiSwarmJob,
@@ -17,7 +15,9 @@ import {
   pathParams,
   swarmJobSchema,
   swarmPreheatSchema,
-} from "../../schema/index.ts";
+} from "../../base/schema/index.ts";
+import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
+import { statManifest } from "../../content/manifests/manifests.ts";
 import { digestsMax, listImageDigests } from "./image-digests.ts";
 import { summarizeJob } from "./job-summary.ts";
 import { type JobPort, type Supernodes, whyUnusable } from "./supernodes.ts";

@@ -1,11 +1,10 @@
 // Who belongs to the swarm: join tokens and evictions. They change no content, and an eviction may be
 // urgent, so read-only mode allows them.
 
-import { denyIfExpiring } from "../../management/delegation.ts";
-import { failed } from "../../management/failure.ts";
-import { pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
-import { type ApiReply, type Context, reply, route } from "../../management/route.ts";
-import { isoTime } from "../../management/time.ts";
+import { denyIfExpiring } from "../../access/api/delegation.ts";
+import { failed } from "../../access/api/failure.ts";
+import { pagedReply, pageOf, pageQuery } from "../../access/api/paging.ts";
+import { type ApiReply, type Context, reply, route } from "../../access/api/route.ts";
 import {
   type ApiEviction,
   arrayOf,
@@ -15,7 +14,8 @@ import {
   joinTokenSchema,
   pathParams,
   swarmControlSchema,
-} from "../../schema/index.ts";
+} from "../../base/schema/index.ts";
+import { isoTime } from "../../base/schema/time.ts";
 import { changeEverywhere, type EvictionChange } from "./eviction.ts";
 import { type Supernodes, whyUnusable } from "./supernodes.ts";
 

@@ -1,10 +1,10 @@
 // Jobs over HTTP, as Harbor's portal and scripts use them.
 
 import assert from "node:assert/strict";
-import { createSequencer } from "../../events/sequencer.ts";
-import { type Api, check, codeOf } from "../../management/testing/api-world.ts";
-import { runLoops } from "../../meta/loop-runner.ts";
-import { pushImage, repository, testImage } from "../../meta/testing/meta-world.ts";
+import { type Api, check, codeOf } from "../../access/api/testing/api-world.ts";
+import { createSequencer } from "../../base/events/sequencer.ts";
+import { runLoops } from "../../base/meta/loop-runner.ts";
+import { pushImage, repository, testImage } from "../../base/meta/testing/meta-world.ts";
 
 const gc = "/api/v2.0/system/gc";
 const purge = "/api/v2.0/system/purgeaudit";

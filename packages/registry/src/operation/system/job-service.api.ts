@@ -2,18 +2,17 @@
 // jobs is Sampan's own.
 
 import { hostname } from "node:os";
-import { listRecentTasks, stopTasks } from "../../jobs/executions.ts";
-import { isPaused, schedulerQueue, setPaused } from "../../jobs/queues.ts";
-import { jobTasks, type Lease, type Task } from "../../jobs/records.store.ts";
-import { listLeases, readLog } from "../../jobs/runs.ts";
-import { listSchedules } from "../../jobs/schedules.ts";
-import { runsHereMax } from "../../jobs/worker.ts";
-import { commitFailed, failed } from "../../management/failure.ts";
-import { pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
-import type { ApiReply, ApiRequest, Context, ListReply } from "../../management/route.ts";
-import { read, reply, route } from "../../management/route.ts";
-import { requestActor } from "../../management/system-job.ts";
-import { isoTime } from "../../management/time.ts";
+import { commitFailed, failed } from "../../access/api/failure.ts";
+import { pagedReply, pageOf, pageQuery } from "../../access/api/paging.ts";
+import type { ApiReply, ApiRequest, Context, ListReply } from "../../access/api/route.ts";
+import { read, reply, route } from "../../access/api/route.ts";
+import { requestActor } from "../../access/api/system-job.ts";
+import { listRecentTasks, stopTasks } from "../../base/jobs/executions.ts";
+import { isPaused, schedulerQueue, setPaused } from "../../base/jobs/queues.ts";
+import { jobTasks, type Lease, type Task } from "../../base/jobs/records.store.ts";
+import { listLeases, readLog } from "../../base/jobs/runs.ts";
+import { listSchedules } from "../../base/jobs/schedules.ts";
+import { runsHereMax } from "../../base/jobs/worker.ts";
 import {
   type ApiJob,
   type ApiJobQueue,
@@ -30,8 +29,9 @@ import {
   scheduleSchema,
   workerPoolSchema,
   workerSchema,
-} from "../../schema/index.ts";
-import { preheatJob, scheduleJob } from "../preheat/records.store.ts";
+} from "../../base/schema/index.ts";
+import { isoTime } from "../../base/schema/time.ts";
+import { preheatJob, scheduleJob } from "../../delivery/preheat/records.store.ts";
 
 const all = "all";
 const base = "/api/v2.0/jobservice";

@@ -1,8 +1,8 @@
 // Tells release 0.5.0 from 0.6.0, whose processes write the same record about themselves.
 
 import type { Reader } from "@sampan/kv/txn";
+import { journalState } from "../../recovery/journal/tables.store.ts";
 import { hasPointSince } from "../history/points.store.ts";
-import { journalState } from "../journal/tables.store.ts";
 
 /** A registry saves its history every minute. The rest allows for failed writes and for clocks. */
 const historyAgeMsMax = 15 * 60_000;

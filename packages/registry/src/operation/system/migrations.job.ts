@@ -2,12 +2,12 @@
 
 import { type Env, IoError } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { type Loop, longRounds, loop, type Next } from "../../meta/loop.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { deferredMigrations } from "../../migrations/list.store.ts";
-import { pendingMigrations, runMigrations } from "../../migrations/migration.store.ts";
-import { isReadOnly } from "../configuration/configuration.store.ts";
-import { registryVersion } from "../pulls/tables.store.ts";
+import { type Loop, longRounds, loop, type Next } from "../../base/meta/loop.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { isReadOnly } from "../../base/settings/system/configuration.store.ts";
+import { registryVersion } from "../../content/pulls/tables.store.ts";
+import { deferredMigrations } from "../migrations/list.store.ts";
+import { pendingMigrations, runMigrations } from "../migrations/migration.store.ts";
 import { allHaveVersion } from "./versions.ts";
 
 /** A registry of the previous release that has stopped may be only restarting. */

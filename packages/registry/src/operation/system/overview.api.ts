@@ -3,19 +3,22 @@
 import type { Snapshot } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
-import type { Identity } from "../../auth/auth.ts";
-import { isAdmin } from "../../auth/permissions/permissions.ts";
-import { type ReachableProject, seenProjects } from "../../auth/permissions/visible-projects.ts";
+import type { ApiReply, ApiRequest, Context } from "../../access/api/route.ts";
+import { read, reply, route } from "../../access/api/route.ts";
+import type { Identity } from "../../access/auth/auth.ts";
+import { isAdmin } from "../../access/auth/permissions/permissions.ts";
+import {
+  type ReachableProject,
+  seenProjects,
+} from "../../access/auth/permissions/visible-projects.ts";
+import { listRoles } from "../../access/members/roles.store.ts";
+import { type ProjectName, projectOf } from "../../base/core/project-name.ts";
+import type { ApiSearch, ApiSearchRepository, ApiStatistic } from "../../base/schema/index.ts";
+import { searchSchema, statisticSchema } from "../../base/schema/index.ts";
+import type { Project } from "../../base/settings/projects/projects.store.ts";
 import { countArtifacts } from "../../content/manifests/push-times.ts";
 import { pageRepositories, pageRepositoryNames } from "../../content/repositories/repositories.ts";
-import { type ProjectName, projectOf } from "../../core/project-name.ts";
-import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
-import { read, reply, route } from "../../management/route.ts";
-import type { ApiSearch, ApiSearchRepository, ApiStatistic } from "../../schema/index.ts";
-import { searchSchema, statisticSchema } from "../../schema/index.ts";
-import { listRoles } from "../members/roles.store.ts";
-import { apiProjects } from "../projects/project.api.ts";
-import type { Project } from "../projects/projects.store.ts";
+import { apiProjects } from "../../projects/lifecycle/project.api.ts";
 import type { StorageTotal } from "../storage/storage-total.api.ts";
 
 const searchQuery = {

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { S3Objects } from "@sampan/oci/s3";
-import { createS3Blobs } from "../../blobs/s3/s3.ts";
-import { check } from "../../management/testing/api-world.ts";
+import { check } from "../../access/api/testing/api-world.ts";
+import { createS3Blobs } from "../../base/blobs/s3/s3.ts";
 
 /** No request is sent to it. */
 const target = {

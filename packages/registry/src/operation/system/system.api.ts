@@ -1,16 +1,16 @@
 // Ping, health, system information and volumes.
 
 import { errorMessage } from "@sampan/env";
-import type { BlobStore } from "../../blobs/blobs.ts";
-import type { ProjectName } from "../../core/project-name.ts";
-import { failed } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
-import { read, reply, route } from "../../management/route.ts";
-import { isoTime } from "../../management/time.ts";
-import type { ApiHealth, ApiSystemInfo, ApiVolumes } from "../../schema/index.ts";
-import { healthSchema, systemInfoSchema, volumesSchema } from "../../schema/index.ts";
-import { readConfiguration } from "../configuration/configuration.store.ts";
-import { findProject } from "../projects/projects.store.ts";
+import { failed } from "../../access/api/failure.ts";
+import type { ApiReply, ApiRequest, Context } from "../../access/api/route.ts";
+import { read, reply, route } from "../../access/api/route.ts";
+import type { BlobStore } from "../../base/blobs/blobs.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import type { ApiHealth, ApiSystemInfo, ApiVolumes } from "../../base/schema/index.ts";
+import { healthSchema, systemInfoSchema, volumesSchema } from "../../base/schema/index.ts";
+import { isoTime } from "../../base/schema/time.ts";
+import { findProject } from "../../base/settings/projects/projects.store.ts";
+import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
 
 /** The Harbor version whose API this implements. Clients use it to detect features. */
 const harborVersion = "v2.15.0";

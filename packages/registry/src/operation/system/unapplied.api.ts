@@ -2,11 +2,11 @@
 // send them or a released version accepted them. If such a field has a value that asks for
 // something, the reply names it in a `Warning` header.
 
-import type { AnyReply, ApiRequest } from "../../management/route.ts";
-import { withWarnings } from "../../management/unapplied.ts";
-import { findProjectSetting } from "../../schema/project-settings.ts";
-import { groupTypeIds } from "../groups/group.core.ts";
-import { isProxyKey } from "../projects/project-metadata.api.ts";
+import type { AnyReply, ApiRequest } from "../../access/api/route.ts";
+import { withWarnings } from "../../access/api/unapplied.ts";
+import { groupTypeIds } from "../../access/groups/group.core.ts";
+import { findProjectSetting } from "../../base/schema/project-settings.ts";
+import { isProxyKey } from "../../base/settings/projects/project-metadata.api.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 /** Returns a sentence for each field without effect, and false for the others. */

@@ -2,20 +2,24 @@
 
 import { deepEqual, equal, match } from "node:assert/strict";
 import test from "node:test";
-import { formatRecord } from "../../meta/format.ts";
-import { bytes, featurePrefix } from "../../meta/keys.ts";
-import { runLoops } from "../../meta/loop-runner.ts";
-import { type MetaWorld, value, withMeta } from "../../meta/testing/meta-world.ts";
-import { deferredMigrations } from "../../migrations/list.store.ts";
-import { doneMigrations, runMigrations } from "../../migrations/migration.store.ts";
-import { excludeOldReleases } from "../../migrations/releases.store.ts";
-import { readConfiguration } from "../configuration/configuration.store.ts";
-import { putItems } from "../configuration/items.store.ts";
-import { addedItems, baseItems, extraItems } from "../configuration/tables.store.ts";
+import { formatRecord } from "../../base/meta/format.ts";
+import { bytes, featurePrefix } from "../../base/meta/keys.ts";
+import { runLoops } from "../../base/meta/loop-runner.ts";
+import { type MetaWorld, value, withMeta } from "../../base/meta/testing/meta-world.ts";
+import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
+import { putItems } from "../../base/settings/system/items.store.ts";
+import { addedItems, baseItems, extraItems } from "../../base/settings/system/tables.store.ts";
+import { listCounters } from "../../content/pulls/counters.store.ts";
+import {
+  type CounterRecord,
+  pullCounters,
+  registryVersion,
+} from "../../content/pulls/tables.store.ts";
+import { journalState } from "../../recovery/journal/tables.store.ts";
 import { addSamples } from "../history/points.store.ts";
-import { journalState } from "../journal/tables.store.ts";
-import { listCounters } from "../pulls/counters.store.ts";
-import { type CounterRecord, pullCounters, registryVersion } from "../pulls/tables.store.ts";
+import { deferredMigrations } from "../migrations/list.store.ts";
+import { doneMigrations, runMigrations } from "../migrations/migration.store.ts";
+import { excludeOldReleases } from "../migrations/releases.store.ts";
 import { createMigrationLoop } from "./migrations.job.ts";
 import { allHaveVersion, refuseOldRegistries } from "./versions.ts";
 

@@ -4,6 +4,16 @@
 import { ok, type Result } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
+import type { CommitFailure } from "../../base/meta/outcome.ts";
+import { scanPages } from "../../base/meta/scan-pages.ts";
+import { oneSnapshot, withSnapshot } from "../../base/meta/snapshot.ts";
+import type { ApiImportedDeletion } from "../../base/schema/index.ts";
+import { deleteArtifact } from "../../content/artifacts/deletion/artifact-removal.store.ts";
+import { planDeletion, tagsOf } from "../../content/artifacts/deletion/dependants.store.ts";
+import {
+  findImmutable,
+  readImmutableTags,
+} from "../../content/immutability/immutable-tags.store.ts";
 import { isChild } from "../../content/manifests/artifact-visibility.ts";
 import {
   type ManifestOf,
@@ -12,18 +22,11 @@ import {
 } from "../../content/manifests/manifest-records.ts";
 import { deleteTagUnless } from "../../content/manifests/manifest-removal.ts";
 import { listManifests } from "../../content/manifests/manifests.ts";
+import { areCopies } from "../../content/repositories/imported.store.ts";
 import { findRepository } from "../../content/repositories/repositories.ts";
+import { deleteRepository } from "../../content/repositories/repository-deletion.store.ts";
 import { findSubject, subjectOfTag } from "../../content/tags/accessory-tags.ts";
-import type { CommitFailure } from "../../meta/outcome.ts";
-import { scanPages } from "../../meta/scan-pages.ts";
-import { oneSnapshot, withSnapshot } from "../../meta/snapshot.ts";
-import type { ApiImportedDeletion } from "../../schema/index.ts";
-import { deleteArtifact } from "../artifacts/deletion/artifact-removal.store.ts";
-import { planDeletion, tagsOf } from "../artifacts/deletion/dependants.store.ts";
-import { findImmutable, readImmutableTags } from "../immutability/immutable-tags.store.ts";
-import { deleteRepository } from "../projects/repository-deletion.store.ts";
-import { hasTrash } from "../trash/entries/capture.store.ts";
-import { areCopies } from "./tables.store.ts";
+import { hasTrash } from "../../content/trash/entries/capture.store.ts";
 import type { Import } from "./updates.store.ts";
 
 export interface ImportedDeletion extends Import {

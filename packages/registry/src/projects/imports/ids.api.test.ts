@@ -1,5 +1,5 @@
 import { deepEqual, equal } from "node:assert/strict";
-import { type Api, check } from "../../management/testing/api-world.ts";
+import { type Api, check } from "../../access/api/testing/api-world.ts";
 
 const members = "/api/v2.0/projects/library/members";
 

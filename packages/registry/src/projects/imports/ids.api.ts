@@ -1,10 +1,10 @@
 // The route through which an import reserves the IDs that objects have at its source.
 
-import { actorOf } from "../../auth/auth.ts";
-import { commitFailed, failed } from "../../management/failure.ts";
-import { reply, route } from "../../management/route.ts";
-import { importedIdStatesSchema, importedIdsSchema } from "../../schema/index.ts";
-import { reserveIds } from "./ids.store.ts";
+import { commitFailed, failed } from "../../access/api/failure.ts";
+import { reply, route } from "../../access/api/route.ts";
+import { actorOf } from "../../access/auth/auth.ts";
+import { reserveIds } from "../../base/meta/imported-ids.store.ts";
+import { importedIdStatesSchema, importedIdsSchema } from "../../base/schema/index.ts";
 
 export const importedIdRoutes = [
   route({

@@ -1,12 +1,12 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { mediaTypes } from "@sampan/oci/model";
+import { type Api, check } from "../../access/api/testing/api-world.ts";
+import { app, pushContent } from "../../access/api/testing/content.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { nowMs, tag } from "../../base/meta/testing/meta-world.ts";
 import { lastPushMs, renewUntagged } from "../../content/manifests/repeated-pushes.ts";
-import { type Api, check } from "../../management/testing/api-world.ts";
-import { app, pushContent } from "../../management/testing/content.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { nowMs, tag } from "../../meta/testing/meta-world.ts";
-import { deleteRepository } from "../projects/repository-deletion.store.ts";
-import { addPulls } from "../pulls/pulls.store.ts";
+import { addPulls } from "../../content/pulls/pulls.store.ts";
+import { deleteRepository } from "../../content/repositories/repository-deletion.store.ts";
 
 const route = "/api/v2.0/system/imported-content";
 const path = "/api/v2.0/projects/library/repositories/app";

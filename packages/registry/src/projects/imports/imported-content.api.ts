@@ -4,11 +4,11 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import { parseDigest, parseRepositoryName, parseTag, type RepositoryName } from "@sampan/oci/model";
-import { actorOf } from "../../auth/auth.ts";
-import { projectOf } from "../../core/project-name.ts";
-import { commitFailed, failed } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
-import { read, reply, route } from "../../management/route.ts";
+import { commitFailed, failed } from "../../access/api/failure.ts";
+import type { ApiReply, ApiRequest, Context } from "../../access/api/route.ts";
+import { read, reply, route } from "../../access/api/route.ts";
+import { actorOf } from "../../access/auth/auth.ts";
+import { projectOf } from "../../base/core/project-name.ts";
 import type {
   ApiImportedArtifact,
   ApiImportedContent,
@@ -16,7 +16,7 @@ import type {
   ApiImportedDeletionRequest,
   ApiImportState,
   ApiImportStates,
-} from "../../schema/index.ts";
+} from "../../base/schema/index.ts";
 import {
   importedContentSchema,
   importedDeletionRequestSchema,
@@ -25,7 +25,7 @@ import {
   importedReferencesSchema,
   importedTagsMax,
   importStatesSchema,
-} from "../../schema/index.ts";
+} from "../../base/schema/index.ts";
 import {
   deleteImportedArtifact,
   deleteImportedRepository,

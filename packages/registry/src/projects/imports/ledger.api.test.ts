@@ -1,8 +1,8 @@
 // The import ledger over HTTP.
 
 import assert from "node:assert/strict";
-import { check } from "../../management/testing/api-world.ts";
-import { auditEntries } from "../../management/testing/audit-entries.ts";
+import { check } from "../../access/api/testing/api-world.ts";
+import { auditEntries } from "../../access/api/testing/audit-entries.ts";
 
 const path = "/api/v2.0/system/import-ledger";
 

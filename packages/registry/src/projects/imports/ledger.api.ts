@@ -1,9 +1,9 @@
 // The routes of the import ledger.
 
-import { commitFailed } from "../../management/failure.ts";
-import { read, reply, route } from "../../management/route.ts";
-import { currentTimestamp } from "../../meta/snapshot.ts";
-import { importBacklogSchema, importLedgerSchema } from "../../schema/index.ts";
+import { commitFailed } from "../../access/api/failure.ts";
+import { read, reply, route } from "../../access/api/route.ts";
+import { currentTimestamp } from "../../base/meta/snapshot.ts";
+import { importBacklogSchema, importLedgerSchema } from "../../base/schema/index.ts";
 import { hasUnloggedEvents, listEntries, writeEntries } from "./ledger.store.ts";
 
 const path = "/api/v2.0/system/import-ledger";

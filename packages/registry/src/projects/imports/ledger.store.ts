@@ -2,12 +2,12 @@
 
 import { ok, type Result } from "@sampan/env";
 import type { Reader, Store, Timestamp } from "@sampan/kv/txn";
-import { outboxFrom } from "../../events/tables.ts";
-import { text } from "../../meta/key-formats.ts";
-import { underAfter } from "../../meta/keys.ts";
-import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { json, table } from "../../meta/table.ts";
-import { type ApiImportLedger, ledgerEntriesMax } from "../../schema/index.ts";
+import { outboxFrom } from "../../base/events/tables.ts";
+import { text } from "../../base/meta/key-formats.ts";
+import { underAfter } from "../../base/meta/keys.ts";
+import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
+import { json, table } from "../../base/meta/table.ts";
+import { type ApiImportLedger, ledgerEntriesMax } from "../../base/schema/index.ts";
 
 type Entry = ApiImportLedger["entries"][number];
 

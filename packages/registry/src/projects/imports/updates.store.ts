@@ -9,32 +9,36 @@ import {
   type Tag,
   tagVersionAheadMsMax,
 } from "@sampan/oci/model";
-import { repushes } from "../../content/gc/tables.ts";
-import { type ManifestOf, manifestLinks } from "../../content/manifests/manifest-records.ts";
-import { movePushTime } from "../../content/manifests/push-times.ts";
-import { findRepository, repositoryRecords } from "../../content/repositories/repositories.ts";
-import { manifestTags, putTagPulls } from "../../content/tags/tag-times.ts";
-import { readBatch } from "../../meta/batch.ts";
-import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { live } from "../../meta/record-state.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import type { ApiImportState } from "../../schema/index.ts";
+import { readBatch } from "../../base/meta/batch.ts";
+import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
+import { live } from "../../base/meta/record-state.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import type { ApiImportState } from "../../base/schema/index.ts";
 import {
   putDescription,
   readDescriptions,
-} from "../artifacts/repositories/repository-descriptions.store.ts";
+} from "../../content/artifacts/repositories/repository-descriptions.store.ts";
+import { hasDamagedPart } from "../../content/damage/affected-images.store.ts";
+import { hasSuspects } from "../../content/damage/suspects.store.ts";
+import { repushes } from "../../content/gc/tables.ts";
 import {
   artifactLabelsMax,
   labelIdsOf,
   mayHave,
   writeArtifactLabel,
-} from "../labels/artifact-labels.store.ts";
-import { findLabels } from "../labels/labels.store.ts";
-import { putPullTime } from "../pulls/pulls.store.ts";
-import { decodeNumber, pullCounts, pullTimes } from "../pulls/tables.store.ts";
-import { hasDamagedPart } from "../storage/affected-images.store.ts";
-import { hasSuspects } from "../storage/suspects.store.ts";
-import { importedManifests, importedRepositories, type RepositoryValues } from "./tables.store.ts";
+} from "../../content/labels/artifact-labels.store.ts";
+import { findLabels } from "../../content/labels/labels.store.ts";
+import { type ManifestOf, manifestLinks } from "../../content/manifests/manifest-records.ts";
+import { movePushTime } from "../../content/manifests/push-times.ts";
+import { putPullTime } from "../../content/pulls/pulls.store.ts";
+import { decodeNumber, pullCounts, pullTimes } from "../../content/pulls/tables.store.ts";
+import {
+  importedManifests,
+  importedRepositories,
+  type RepositoryValues,
+} from "../../content/repositories/imported.store.ts";
+import { findRepository, repositoryRecords } from "../../content/repositories/repositories.ts";
+import { manifestTags, putTagPulls } from "../../content/tags/tag-times.ts";
 
 export interface Import {
   readonly repository: RepositoryName;

@@ -1,17 +1,20 @@
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
-import { overriding } from "../../blobs/overriding.ts";
-import { repositoryRecords } from "../../content/repositories/repositories.ts";
-import { entriesOf } from "../../meta/testing/invariants.ts";
+import { overriding } from "../../base/blobs/overriding.ts";
+import { entriesOf } from "../../base/meta/testing/invariants.ts";
 import {
   pushImage,
   repository,
   testImage,
   value,
   withMeta,
-} from "../../meta/testing/meta-world.ts";
+} from "../../base/meta/testing/meta-world.ts";
+import { repositoryRecords } from "../../content/repositories/repositories.ts";
+import {
+  condemnRepository,
+  deleteRepository,
+} from "../../content/repositories/repository-deletion.store.ts";
 import { sweepRepositories } from "./condemned-repositories.store.ts";
-import { condemnRepository, deleteRepository } from "./repository-deletion.store.ts";
 
 test("only a repository that is empty, and unchanged since the wait began, loses its record", (t) =>
   withMeta({}, async ({ env, store, calm, read }) => {

@@ -3,6 +3,10 @@
 import { ok } from "@sampan/env";
 import { unlessAborted } from "@sampan/env/async";
 import type { Entry, Store, Transaction } from "@sampan/kv/txn";
+import { runTransaction } from "../../base/meta/outcome.ts";
+import { scanPages } from "../../base/meta/scan-pages.ts";
+import { snapshotPerRead } from "../../base/meta/snapshot.ts";
+import { isReadOnly } from "../../base/settings/system/configuration.store.ts";
 import { manifestLinks } from "../../content/manifests/manifest-records.ts";
 import {
   decodeRepository,
@@ -10,10 +14,6 @@ import {
   repositoryRecords,
 } from "../../content/repositories/repositories.ts";
 import { isBeingDeleted } from "../../content/repositories/repository-removal.ts";
-import { runTransaction } from "../../meta/outcome.ts";
-import { scanPages } from "../../meta/scan-pages.ts";
-import { snapshotPerRead } from "../../meta/snapshot.ts";
-import { isReadOnly } from "../configuration/configuration.store.ts";
 
 const pageRepositories = 200;
 

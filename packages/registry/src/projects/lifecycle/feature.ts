@@ -2,12 +2,12 @@
 
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { Feature } from "../../management/feature.ts";
-import { dailySweep, loop } from "../../meta/loop.ts";
-import { rulesRoutes } from "../replication/rules/rules.api.ts";
-import { allowlistChangeRoutes } from "../vulnerability-policy/allowlist-changes.api.ts";
+import type { Feature } from "../../access/api/feature.ts";
+import { dailySweep, loop } from "../../base/meta/loop.ts";
+import { allowlistChangeRoutes } from "../settings/allowlist-changes.api.ts";
+import { rulesRoutes } from "../settings/following.api.ts";
+import { metadataRoutes } from "../settings/metadatas.api.ts";
 import { sweepRepositories } from "./condemned-repositories.store.ts";
-import { metadataRoutes } from "./metadatas.api.ts";
 import { createProjectDeletionLoop } from "./project-deletions.job.ts";
 import { projectSummaryRoutes } from "./project-summary.api.ts";
 import { projectRoutes } from "./projects.api.ts";

@@ -3,11 +3,7 @@
 import type { Snapshot } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
-import { actorOf } from "../../auth/identity.ts";
-import { allowedRepositories } from "../../auth/permissions/permissions.ts";
-import { projectDeletions } from "../../content/gc/tables.ts";
-import { filteredNames } from "../../content/repositories/repositories.ts";
-import { commitFailed, failed } from "../../management/failure.ts";
+import { commitFailed, failed } from "../../access/api/failure.ts";
 import {
   type ApiReply,
   type ApiRequest,
@@ -16,11 +12,18 @@ import {
   reachedIn,
   read,
   reply,
-} from "../../management/route.ts";
-import type { ApiPurged } from "../../schema/trash.ts";
-import { findImmutable, readImmutableTags } from "../immutability/immutable-tags.store.ts";
-import { blobsIn, permanentQuery } from "../trash/entries/permanent.api.ts";
-import { checkedBlobsMax, purgeEntries } from "../trash/entries/purge.store.ts";
+} from "../../access/api/route.ts";
+import { actorOf } from "../../access/auth/identity.ts";
+import { allowedRepositories } from "../../access/auth/permissions/permissions.ts";
+import type { ApiPurged } from "../../base/schema/trash.ts";
+import { projectDeletions } from "../../content/gc/tables.ts";
+import {
+  findImmutable,
+  readImmutableTags,
+} from "../../content/immutability/immutable-tags.store.ts";
+import { filteredNames } from "../../content/repositories/repositories.ts";
+import { blobsIn, permanentQuery } from "../../content/trash/entries/permanent.api.ts";
+import { checkedBlobsMax, purgeEntries } from "../../content/trash/entries/purge.store.ts";
 import { hasRepositories } from "./project.api.ts";
 import { deleteProject } from "./project-removal.store.ts";
 

@@ -2,28 +2,37 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
-import type { ProjectName } from "../../core/project-name.ts";
-import { createOutbox, type Outbox } from "../../events/outbox.ts";
-import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { lineUpForNumber } from "../../meta/settings.ts";
-import { idSequences, takeId } from "../imported-ids/ids.store.ts";
-import { newMemberId, putMember } from "../members/members.store.ts";
-import { linkUpstream } from "../proxy-cache/upstream-links.store.ts";
-import { unlimitedBytes } from "../quotas/quota.core.ts";
-import { addQuota } from "../quotas/quotas.store.ts";
-import { setLocalName } from "../routing/local-names.store.ts";
-import { type MirrorExists, moveMirror } from "../routing/names.store.ts";
-import { userIds } from "../users/tables.store.ts";
-import { type CveAllowlist, emptyAllowlist, replacedAllowlist } from "./allowlist.core.ts";
-import { withPolicyDefaults } from "./policy-defaults.core.ts";
-import { auditRouting, type OnCreated, projectIn, putIsPublic } from "./projects.store.ts";
+import { newMemberId, putMember } from "../../access/members/members.store.ts";
+import { userIds } from "../../access/users/tables.store.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { createOutbox, type Outbox } from "../../base/events/outbox.ts";
+import { idSequences, takeId } from "../../base/meta/imported-ids.store.ts";
+import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
+import { lineUpForNumber } from "../../base/meta/settings.ts";
+import {
+  type CveAllowlist,
+  emptyAllowlist,
+  replacedAllowlist,
+} from "../../base/settings/projects/allowlist.core.ts";
+import { setLocalName } from "../../base/settings/projects/local-names.store.ts";
+import { type MirrorExists, moveMirror } from "../../base/settings/projects/names.store.ts";
+import { withPolicyDefaults } from "../../base/settings/projects/policy-defaults.core.ts";
+import {
+  auditRouting,
+  type OnCreated,
+  projectIn,
+  putIsPublic,
+} from "../../base/settings/projects/projects.store.ts";
 import {
   type Project,
   type ProjectMetadata,
   projectIds,
   projectRecords,
   type Routing,
-} from "./tables.store.ts";
+} from "../../base/settings/projects/tables.store.ts";
+import { unlimitedBytes } from "../../content/quotas/quota.core.ts";
+import { addQuota } from "../../content/quotas/quotas.store.ts";
+import { linkUpstream } from "../../remote/proxy-cache/upstream-links.store.ts";
 
 export interface ProjectCreation {
   readonly name: ProjectName;

@@ -4,14 +4,10 @@ import { deepEqual, equal, match, ok } from "node:assert/strict";
 import test from "node:test";
 import type { Store } from "@sampan/kv/txn";
 import { strictStorm } from "@sampan/kv/txn/strict";
-import { mountBlob } from "../../content/blobs/blob-links.ts";
-import { projectDeletions } from "../../content/gc/tables.ts";
-import { createTag } from "../../content/tags/tag-creation.ts";
-import type { ProjectName } from "../../core/project-name.ts";
-import { worldTest } from "../../distribution/testing/registry-world.ts";
-import { runLoops } from "../../meta/loop-runner.ts";
-import { app, by, createTeam, team } from "../../meta/testing/deletion-world.ts";
-import { brokenInvariants } from "../../meta/testing/invariants.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { runLoops } from "../../base/meta/loop-runner.ts";
+import { app, by, createTeam, team } from "../../base/meta/testing/deletion-world.ts";
+import { brokenInvariants } from "../../base/meta/testing/invariants.ts";
 import {
   failure,
   type MetaWorld,
@@ -23,15 +19,19 @@ import {
   testIndex,
   value,
   withMeta,
-} from "../../meta/testing/meta-world.ts";
-import { checkApi, digestAt, turnOn } from "../trash/testing/restore-world.ts";
+} from "../../base/meta/testing/meta-world.ts";
+import { findProject } from "../../base/settings/projects/projects.store.ts";
+import { mountBlob } from "../../content/blobs/blob-links.ts";
+import { worldTest } from "../../content/distribution/testing/registry-world.ts";
+import { projectDeletions } from "../../content/gc/tables.ts";
+import { createTag } from "../../content/tags/tag-creation.ts";
+import { checkApi, digestAt, turnOn } from "../undo/testing/restore-world.ts";
 import { createProjectDeletionLoop } from "./project-deletions.job.ts";
 import {
   beginProjectDeletion,
   deleteProject,
   finishProjectDeletion,
 } from "./project-removal.store.ts";
-import { findProject } from "./projects.store.ts";
 
 const web = repository("team/web");
 const deletion = { name: team, actor: "ann", isRecursive: true };

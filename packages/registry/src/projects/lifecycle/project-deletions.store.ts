@@ -3,11 +3,11 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
+import { findProject, type Project } from "../../base/settings/projects/projects.store.ts";
+import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
 import { type PendingProjectDeletion, projectDeletions } from "../../content/gc/tables.ts";
-import type { ProjectName } from "../../core/project-name.ts";
-import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { readConfiguration } from "../configuration/configuration.store.ts";
-import { findProject, type Project } from "./projects.store.ts";
 
 export type StepBody<Value> = (
   transaction: Transaction,

@@ -12,9 +12,38 @@ import { type Env, err, ok, type Result } from "@sampan/env";
 import { unlessAborted } from "@sampan/env/async";
 import type { Key, Range, Store, Timestamp, Transaction } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
+import { removeProjectMembers } from "../../access/members/members.store.ts";
+import { keepRobot, keptRobots } from "../../access/robots/kept-robots.store.ts";
+import { removeProjectRobots } from "../../access/robots/robots.store.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { endProjectLog } from "../../base/events/event-index.ts";
+import { readHead } from "../../base/events/log.ts";
+import { createOutbox } from "../../base/events/outbox.ts";
+import { inProject } from "../../base/meta/keys.ts";
+import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
+import { live } from "../../base/meta/record-state.ts";
+import { scanPages } from "../../base/meta/scan-pages.ts";
+import { oneSnapshot, withSnapshot } from "../../base/meta/snapshot.ts";
+import { deletePage } from "../../base/meta/table-scans.ts";
+import { keptSettings } from "../../base/settings/projects/deleted-projects.store.ts";
+import { setLocalName } from "../../base/settings/projects/local-names.store.ts";
+import { moveMirror, reserveName } from "../../base/settings/projects/names.store.ts";
+import { findProject, type Project } from "../../base/settings/projects/projects.store.ts";
+import {
+  projectIds,
+  projectRecords,
+  publicProjects,
+} from "../../base/settings/projects/tables.store.ts";
+import { isReadOnly, readConfiguration } from "../../base/settings/system/configuration.store.ts";
 import { condemnLinksPage } from "../../content/blobs/blob-links.ts";
 import { type PendingProjectDeletion, projectDeletions } from "../../content/gc/tables.ts";
+import {
+  findImmutable,
+  readImmutableTags,
+} from "../../content/immutability/immutable-tags.store.ts";
+import { type Label, removeProjectLabels } from "../../content/labels/labels.store.ts";
 import { manifestLinks } from "../../content/manifests/manifest-records.ts";
+import { quotaRecords, removeQuota } from "../../content/quotas/tables.store.ts";
 import { blobLinks } from "../../content/references.ts";
 import {
   anyRepositories,
@@ -24,39 +53,17 @@ import {
   repositoriesRange,
   repositoryRecords,
 } from "../../content/repositories/repositories.ts";
+import { condemnLive } from "../../content/repositories/repository-deletion.store.ts";
 import { advanceDeletion, listDeletions } from "../../content/repositories/repository-removal.ts";
 import { removeProjectTombstones } from "../../content/tags/tag-versions.ts";
-import type { ProjectName } from "../../core/project-name.ts";
-import { endProjectLog } from "../../events/event-index.ts";
-import { readHead } from "../../events/log.ts";
-import { createOutbox } from "../../events/outbox.ts";
-import { inProject } from "../../meta/keys.ts";
-import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { live } from "../../meta/record-state.ts";
-import { scanPages } from "../../meta/scan-pages.ts";
-import { oneSnapshot, withSnapshot } from "../../meta/snapshot.ts";
-import { deletePage } from "../../meta/table-scans.ts";
-import { deleteProjectRecords, purgeProjectRecords } from "../areas/project-tables.ts";
-import { isReadOnly, readConfiguration } from "../configuration/configuration.store.ts";
-import { findImmutable, readImmutableTags } from "../immutability/immutable-tags.store.ts";
-import { type Label, removeProjectLabels } from "../labels/labels.store.ts";
-import { removeProjectMembers } from "../members/members.store.ts";
-import { upstreamLinks } from "../proxy-cache/upstream-links.store.ts";
-import { quotaRecords, removeQuota } from "../quotas/tables.store.ts";
-import { keepRobot, keptRobots } from "../robots/kept-robots.store.ts";
-import { removeProjectRobots } from "../robots/robots.store.ts";
-import { setLocalName } from "../routing/local-names.store.ts";
-import { moveMirror, reserveName } from "../routing/names.store.ts";
-import { overrides } from "../routing/overrides.store.ts";
-import { auditPurge, purgeEntries } from "../trash/entries/purge.store.ts";
-import { readTrashPeriod } from "../trash/period/period.store.ts";
-import { keepProject, keepSetting } from "../trash/projects/deleted.store.ts";
-import { undoneDeletions } from "../trash/restore/restored.store.ts";
-import { keptSettings } from "./deleted-projects.store.ts";
+import { auditPurge, purgeEntries } from "../../content/trash/entries/purge.store.ts";
+import { readTrashPeriod } from "../../content/trash/period/period.store.ts";
+import { undoneDeletions } from "../../content/trash/restored.store.ts";
+import { upstreamLinks } from "../../remote/proxy-cache/upstream-links.store.ts";
+import { overrides } from "../../remote/routing/overrides.store.ts";
+import { deleteProjectRecords, purgeProjectRecords } from "../tables.ts";
+import { keepProject, keepSetting } from "../undo/projects/deleted.store.ts";
 import { runDeletionStep, type StepBody, type StepFailure } from "./project-deletions.store.ts";
-import { findProject, type Project } from "./projects.store.ts";
-import { condemnLive } from "./repository-deletion.store.ts";
-import { projectIds, projectRecords, publicProjects } from "./tables.store.ts";
 
 export interface ProjectDeletion {
   readonly name: ProjectName;

@@ -1,20 +1,20 @@
 // The routes /api/v2.0/projects/{project}/summary and /_deletable.
 
 import type { Snapshot } from "@sampan/kv/txn";
-import type { Identity } from "../../auth/auth.ts";
-import { subjectIn } from "../../auth/permissions/permissions.ts";
-import { seenRepositories } from "../../auth/permissions/visible-projects.ts";
-import { mayInProject, type Role } from "../../core/rbac.ts";
-import { projectIn, projectParams, read, reply, route } from "../../management/route.ts";
-import { isoTime } from "../../management/time.ts";
-import type { ApiProjectDeletable, ApiProjectSummary } from "../../schema/index.ts";
-import { projectDeletableSchema, projectSummarySchema } from "../../schema/index.ts";
-import { listGroupMembers, listMembers } from "../members/members.store.ts";
-import { readQuota } from "../quotas/quotas.store.ts";
-import { remoteRegistries } from "../registries/remote-registries.store.ts";
+import { projectIn, projectParams, read, reply, route } from "../../access/api/route.ts";
+import type { Identity } from "../../access/auth/auth.ts";
+import { subjectIn } from "../../access/auth/permissions/permissions.ts";
+import { seenRepositories } from "../../access/auth/permissions/visible-projects.ts";
+import { listGroupMembers, listMembers } from "../../access/members/members.store.ts";
+import { mayInProject, type Role } from "../../base/core/rbac.ts";
+import type { ApiProjectDeletable, ApiProjectSummary } from "../../base/schema/index.ts";
+import { projectDeletableSchema, projectSummarySchema } from "../../base/schema/index.ts";
+import { isoTime } from "../../base/schema/time.ts";
+import type { Project } from "../../base/settings/projects/projects.store.ts";
+import { readQuota } from "../../content/quotas/quotas.store.ts";
+import { remoteRegistries } from "../../remote/registries/remote-registries.store.ts";
 import { countRepositories, hasRepositories } from "./project.api.ts";
 import { findObstacle, recursiveQuery } from "./project-contents.api.ts";
-import type { Project } from "./projects.store.ts";
 
 const one = "/api/v2.0/projects/:project";
 

@@ -3,21 +3,21 @@
 import { assert } from "@sampan/env";
 import type { Snapshot } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
-import { actorOf } from "../../auth/auth.ts";
-import { administersProjects, isAdmin } from "../../auth/permissions/permissions.ts";
-import { seenProjects } from "../../auth/permissions/visible-projects.ts";
-import { parseProjectName } from "../../core/project-name.ts";
-import { formatTrashPeriod } from "../../core/trash-period.ts";
-import { commitFailed, failed } from "../../management/failure.ts";
-import type { Condition } from "../../management/filter.ts";
-import { jsonList, jsonTexts } from "../../management/json-list.ts";
-import { type Listing, listed, pageOfList } from "../../management/listing.ts";
-import { pagedReply, pageQuery } from "../../management/paging.ts";
-import { parseBoolean } from "../../management/query.ts";
-import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
-import { projectIn, projectParams, read, reply, route } from "../../management/route.ts";
-import { withWarnings } from "../../management/unapplied.ts";
-import type { ApiProjectRequest, ApiProjectUpdate } from "../../schema/index.ts";
+import { commitFailed, failed } from "../../access/api/failure.ts";
+import type { Condition } from "../../access/api/filter.ts";
+import { jsonList, jsonTexts } from "../../access/api/json-list.ts";
+import { type Listing, listed, pageOfList } from "../../access/api/listing.ts";
+import { pagedReply, pageQuery } from "../../access/api/paging.ts";
+import { parseBoolean } from "../../access/api/query.ts";
+import type { ApiReply, ApiRequest, Context } from "../../access/api/route.ts";
+import { projectIn, projectParams, read, reply, route } from "../../access/api/route.ts";
+import { withWarnings } from "../../access/api/unapplied.ts";
+import { actorOf } from "../../access/auth/auth.ts";
+import { administersProjects, isAdmin } from "../../access/auth/permissions/permissions.ts";
+import { seenProjects } from "../../access/auth/permissions/visible-projects.ts";
+import { parseProjectName } from "../../base/core/project-name.ts";
+import { formatTrashPeriod } from "../../base/core/trash-period.ts";
+import type { ApiProjectRequest, ApiProjectUpdate } from "../../base/schema/index.ts";
 import {
   arrayOf,
   projectRequestSchema,
@@ -25,31 +25,39 @@ import {
   projectUpdateSchema,
   trashGuaranteeHeader,
   trashRetentionHeader,
-} from "../../schema/index.ts";
-import { purgedSchema } from "../../schema/trash.ts";
-import { readConfiguration } from "../configuration/configuration.store.ts";
-import { storageLimitProblem } from "../quotas/quota.core.ts";
-import { setStorageLimit } from "../quotas/quotas.api.ts";
-import { denyMirror, denyMirrorFilter, denyProjectName } from "../routing/refusals.api.ts";
-import { mirrorExists, readRouting } from "../routing/settings.api.ts";
-import { compareNames } from "../routing/shared-names.ts";
-import { createProjectWithDefaults } from "../system-policy/defaults.ts";
-import { apiMinimums } from "../system-policy/policies.api.ts";
-import { denyWeakening } from "../system-policy/weakening.api.ts";
-import { denyShorterPeriod } from "../trash/period/period.api.ts";
-import { readMinAgeMs, readTrashPeriod } from "../trash/period/period.store.ts";
-import { projectAudit } from "./audit.api.ts";
-import { denyExclusion } from "./exclusion.api.ts";
-import { apiProjects } from "./project.api.ts";
-import { deletionQuery, removeProject } from "./project-contents.api.ts";
-import { readSettings } from "./project-settings.api.ts";
-import type { OnCreated, Project } from "./projects.store.ts";
-import { changeProject, findProject, pageProjects } from "./projects.store.ts";
+} from "../../base/schema/index.ts";
+import { purgedSchema } from "../../base/schema/trash.ts";
+import { readSettings } from "../../base/settings/projects/project-settings.api.ts";
+import type { OnCreated, Project } from "../../base/settings/projects/projects.store.ts";
+import {
+  changeProject,
+  findProject,
+  pageProjects,
+} from "../../base/settings/projects/projects.store.ts";
+import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
+import { storageLimitProblem } from "../../content/quotas/quota.core.ts";
+import { setStorageLimit } from "../../content/quotas/quotas.api.ts";
+import { denyShorterPeriod } from "../../content/trash/period/period.api.ts";
+import { readMinAgeMs, readTrashPeriod } from "../../content/trash/period/period.store.ts";
+import {
+  denyMirror,
+  denyMirrorFilter,
+  denyProjectName,
+} from "../../remote/routing/refusals.api.ts";
+import { mirrorExists, readRouting } from "../../remote/routing/settings.api.ts";
+import { compareNames } from "../../remote/routing/shared-names.ts";
+import { projectAudit } from "../settings/audit.api.ts";
+import { denyExclusion } from "../settings/exclusion.api.ts";
 import {
   denyVisibility,
   withExplicitVisibility,
   withoutCurrentVisibility,
-} from "./visibility.api.ts";
+} from "../settings/visibility.api.ts";
+import { createProjectWithDefaults } from "../system-policy/defaults.ts";
+import { apiMinimums } from "../system-policy/policies.api.ts";
+import { denyWeakening } from "../system-policy/weakening.api.ts";
+import { apiProjects } from "./project.api.ts";
+import { deletionQuery, removeProject } from "./project-contents.api.ts";
 
 const base = "/api/v2.0/projects";
 const one = `${base}/:project`;

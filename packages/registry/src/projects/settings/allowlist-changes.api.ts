@@ -1,20 +1,24 @@
 // Changes single entries of an allowlist in one transaction. Harbor's routes replace the whole list.
 
-import { actorOf } from "../../auth/auth.ts";
-import { viaRoute } from "../../management/audit-state.ts";
-import { commitFailed, failed } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
-import { projectParams, reply, route } from "../../management/route.ts";
+import { viaRoute } from "../../access/api/audit-state.ts";
+import { commitFailed, failed } from "../../access/api/failure.ts";
+import type { ApiReply, ApiRequest, Context } from "../../access/api/route.ts";
+import { projectParams, reply, route } from "../../access/api/route.ts";
+import { actorOf } from "../../access/auth/auth.ts";
 import {
   type ApiAllowlistChange,
   allowlistChangeSchema,
   allowlistEntriesMax,
-} from "../../schema/index.ts";
-import { allowlistEnds, type CveAllowlist, changedAllowlist } from "../projects/allowlist.core.ts";
-import { projectAudit } from "../projects/audit.api.ts";
-import { changeProject } from "../projects/projects.store.ts";
+} from "../../base/schema/index.ts";
+import {
+  allowlistEnds,
+  type CveAllowlist,
+  changedAllowlist,
+} from "../../base/settings/projects/allowlist.core.ts";
+import { changeProject } from "../../base/settings/projects/projects.store.ts";
+import { editSystemAllowlist } from "../../security/vulnerability-policy/system-allowlist.store.ts";
 import { denyWeakening } from "../system-policy/weakening.api.ts";
-import { editSystemAllowlist } from "./system-allowlist.store.ts";
+import { projectAudit } from "./audit.api.ts";
 
 export const allowlistChangeRoutes = [
   route({

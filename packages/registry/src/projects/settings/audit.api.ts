@@ -1,9 +1,9 @@
 // What the audit log records about a change to a project.
 
-import { type Audit, projectIn } from "../../management/route.ts";
-import { apiAllowlist } from "./allowlist.api.ts";
-import { apiMetadata } from "./project.api.ts";
-import { findProject } from "./projects.store.ts";
+import { type Audit, projectIn } from "../../access/api/route.ts";
+import { apiAllowlist } from "../../base/settings/projects/allowlist.api.ts";
+import { findProject } from "../../base/settings/projects/projects.store.ts";
+import { apiMetadata } from "../lifecycle/project.api.ts";
 
 export const projectAudit: Audit = {
   resource: "project",

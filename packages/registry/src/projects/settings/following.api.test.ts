@@ -1,9 +1,9 @@
 // Who may send rules to a project, and what a source reports.
 
 import assert from "node:assert/strict";
-import { basic } from "../../../auth/testing/auth-world.ts";
-import { type Api, admin, check, codeOf } from "../../../management/testing/api-world.ts";
-import { auditEntries } from "../../../management/testing/audit-entries.ts";
+import { type Api, admin, check, codeOf } from "../../access/api/testing/api-world.ts";
+import { auditEntries } from "../../access/api/testing/audit-entries.ts";
+import { basic } from "../../access/auth/testing/auth-world.ts";
 
 const prod = "/api/v2.0/projects/prod";
 const cosign = { enable_content_trust_cosign: "true" };

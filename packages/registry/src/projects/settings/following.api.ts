@@ -2,14 +2,14 @@
 
 import { err, ok } from "@sampan/env";
 import type { Transaction } from "@sampan/kv/txn";
-import { actorOf } from "../../../auth/auth.ts";
-import { subjectIn } from "../../../auth/permissions/permissions.ts";
-import { parseProjectName } from "../../../core/project-name.ts";
-import { mayInProject, repositoriesFor } from "../../../core/rbac.ts";
-import { commitFailed, failed } from "../../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context } from "../../../management/route.ts";
-import { projectIn, projectParams, read, reply, route } from "../../../management/route.ts";
-import { runTransaction } from "../../../meta/outcome.ts";
+import { commitFailed, failed } from "../../access/api/failure.ts";
+import type { ApiReply, ApiRequest, Context } from "../../access/api/route.ts";
+import { projectIn, projectParams, read, reply, route } from "../../access/api/route.ts";
+import { actorOf } from "../../access/auth/auth.ts";
+import { subjectIn } from "../../access/auth/permissions/permissions.ts";
+import { parseProjectName } from "../../base/core/project-name.ts";
+import { mayInProject, repositoriesFor } from "../../base/core/rbac.ts";
+import { runTransaction } from "../../base/meta/outcome.ts";
 import {
   type ApiRulesOffer,
   type ApiRulesReceipt,
@@ -19,10 +19,12 @@ import {
   rulesOfferSchema,
   rulesReceiptSchema,
   type Visibility,
-} from "../../../schema/index.ts";
-import { createFromRequest, nameRule } from "../../projects/projects.api.ts";
-import { findProject, findProjectById, type Project } from "../../projects/projects.store.ts";
-import { denyVisibility } from "../../projects/visibility.api.ts";
+} from "../../base/schema/index.ts";
+import {
+  findProject,
+  findProjectById,
+  type Project,
+} from "../../base/settings/projects/projects.store.ts";
 import {
   beginFollowing,
   follow,
@@ -31,10 +33,12 @@ import {
   readFollowing,
   receive,
   stopFollowing,
-} from "./followers.ts";
-import { readAsSource } from "./project-rules.ts";
-import { requiresSignatures } from "./strictest.ts";
-import { wire } from "./wire.api.ts";
+} from "../../remote/replication/rules/followers.ts";
+import { readAsSource } from "../../remote/replication/rules/project-rules.ts";
+import { requiresSignatures } from "../../remote/replication/rules/strictest.ts";
+import { wire } from "../../remote/replication/rules/wire.api.ts";
+import { createFromRequest, nameRule } from "../lifecycle/projects.api.ts";
+import { denyVisibility } from "./visibility.api.ts";
 
 const following = "/api/v2.0/projects/:project/following";
 

@@ -1,22 +1,22 @@
 // The routes for single keys of project metadata: /api/v2.0/projects/{project}/metadatas/.
 
-import { actorOf } from "../../auth/auth.ts";
-import { commitFailed, failed } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
-import { projectIn, projectParams, reply, route } from "../../management/route.ts";
-import { pathParams } from "../../schema/api.ts";
-import { type ApiMetadata, metadataSchema } from "../../schema/index.ts";
-import { filterChangeProblem } from "../proxy-cache/repository-filter.ts";
-import { denyMirrorFilter } from "../routing/refusals.api.ts";
-import { mirrorExists, virtualPolicyProblem } from "../routing/settings.api.ts";
-import { compareNames } from "../routing/shared-names.ts";
+import { commitFailed, failed } from "../../access/api/failure.ts";
+import type { ApiReply, ApiRequest, Context } from "../../access/api/route.ts";
+import { projectIn, projectParams, reply, route } from "../../access/api/route.ts";
+import { actorOf } from "../../access/auth/auth.ts";
+import { pathParams } from "../../base/schema/api.ts";
+import { type ApiMetadata, metadataSchema } from "../../base/schema/index.ts";
+import { readMetadata } from "../../base/settings/projects/project-metadata.api.ts";
+import { changeProject, type ProjectChange } from "../../base/settings/projects/projects.store.ts";
+import { filterChangeProblem } from "../../base/settings/projects/repository-filter.ts";
+import { denyShorterPeriod } from "../../content/trash/period/period.api.ts";
+import { denyMirrorFilter } from "../../remote/routing/refusals.api.ts";
+import { mirrorExists, virtualPolicyProblem } from "../../remote/routing/settings.api.ts";
+import { compareNames } from "../../remote/routing/shared-names.ts";
+import { apiMetadata } from "../lifecycle/project.api.ts";
 import { denyWeakening } from "../system-policy/weakening.api.ts";
-import { denyShorterPeriod } from "../trash/period/period.api.ts";
 import { projectAudit } from "./audit.api.ts";
 import { denyExclusion } from "./exclusion.api.ts";
-import { apiMetadata } from "./project.api.ts";
-import { readMetadata } from "./project-metadata.api.ts";
-import { changeProject, type ProjectChange } from "./projects.store.ts";
 import { denyVisibility, withoutCurrentVisibility } from "./visibility.api.ts";
 
 // Harbor's path ends with a slash.

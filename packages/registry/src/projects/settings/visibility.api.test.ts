@@ -1,7 +1,7 @@
 import { equal, match } from "node:assert/strict";
-import { type Api, check } from "../../management/testing/api-world.ts";
-import { findingsOf } from "../../management/testing/findings.ts";
-import { visibilityOf } from "../../schema/index.ts";
+import { type Api, check } from "../../access/api/testing/api-world.ts";
+import { findingsOf } from "../../access/api/testing/findings.ts";
+import { visibilityOf } from "../../base/schema/index.ts";
 
 const projects = "/api/v2.0/projects";
 const team = `${projects}/team`;

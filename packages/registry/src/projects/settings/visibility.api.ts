@@ -1,14 +1,14 @@
 // Decides whether a caller may make a project public or internal.
 
 import { err, ok, type Result } from "@sampan/env";
-import { actorOf, type Identity } from "../../auth/auth.ts";
-import { administersProjects, subjectIn } from "../../auth/permissions/permissions.ts";
-import { mayPublish } from "../../core/robot-permissions.ts";
-import { failed } from "../../management/failure.ts";
-import { type ApiReply, type Context, read } from "../../management/route.ts";
-import type { ApiProjectUpdate } from "../../schema/index.ts";
-import { readConfiguration } from "../configuration/configuration.store.ts";
-import type { Project, ProjectChange } from "./projects.store.ts";
+import { failed } from "../../access/api/failure.ts";
+import { type ApiReply, type Context, read } from "../../access/api/route.ts";
+import { actorOf, type Identity } from "../../access/auth/auth.ts";
+import { administersProjects, subjectIn } from "../../access/auth/permissions/permissions.ts";
+import { mayPublish } from "../../base/core/robot-permissions.ts";
+import type { ApiProjectUpdate } from "../../base/schema/index.ts";
+import type { Project, ProjectChange } from "../../base/settings/projects/projects.store.ts";
+import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
 
 type VisibilityChange = Pick<ProjectChange, "public" | "internal">;
 

@@ -1,12 +1,12 @@
 // Creates a project together with its copy of the default policies, in one transaction.
 
 import type { Store } from "@sampan/kv/txn";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { putFirstRules } from "../immutability/immutable-tags.store.ts";
-import { createProject, type ProjectCreation } from "../projects/project-creation.store.ts";
-import type { OnCreated } from "../projects/projects.store.ts";
-import { writePolicy } from "../retention/policies.ts";
-import { readSystemPolicy } from "./policy.store.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { readSystemPolicy } from "../../base/settings/policies/policy.store.ts";
+import type { OnCreated } from "../../base/settings/projects/projects.store.ts";
+import { putFirstRules } from "../../content/immutability/immutable-tags.store.ts";
+import { writePolicy } from "../../delivery/retention/policies.ts";
+import { createProject, type ProjectCreation } from "../lifecycle/project-creation.store.ts";
 
 /** The creation's own metadata overrides the defaults. */
 export async function createProjectWithDefaults(

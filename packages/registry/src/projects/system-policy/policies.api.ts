@@ -2,39 +2,43 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Snapshot } from "@sampan/kv/txn";
-import {
-  findRuleProblem,
-  hasSameSelectors,
-  type RuleSelectors,
-} from "../../content/tags/rule-matches.ts";
-import { type ProjectName, parseProjectName } from "../../core/project-name.ts";
-import { checkCron } from "../../jobs/schedules.ts";
-import { viaRoute } from "../../management/audit-state.ts";
-import { commitFailed, failed } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
-import { read, reply, route } from "../../management/route.ts";
-import { requestActor } from "../../management/system-job.ts";
+import { viaRoute } from "../../access/api/audit-state.ts";
+import { commitFailed, failed } from "../../access/api/failure.ts";
+import type { ApiReply, ApiRequest, Context } from "../../access/api/route.ts";
+import { read, reply, route } from "../../access/api/route.ts";
+import { requestActor } from "../../access/api/system-job.ts";
+import { type ProjectName, parseProjectName } from "../../base/core/project-name.ts";
+import { checkCron } from "../../base/jobs/schedules.ts";
 import type {
   ApiImmutableRule,
   ApiProject,
   ApiSystemPolicy,
   SystemPolicyName,
-} from "../../schema/index.ts";
-import { systemPolicyNames, systemPolicySchema, withStoredVersions } from "../../schema/index.ts";
-import { initialPolicySettings, type PolicySetting } from "../../schema/project-settings.ts";
-import { selectorsOf } from "../immutability/immutability.core.ts";
-import { apiRule as apiImmutableRule, ruleOf } from "../immutability/immutable.api.ts";
-import { readMetadata } from "../projects/project-metadata.api.ts";
-import { findProject, type Project } from "../projects/projects.store.ts";
-import { apiRule, hasOwnFields } from "../retention/policy.core.ts";
-import { parseRules } from "../retention/rules.api.ts";
+} from "../../base/schema/index.ts";
+import {
+  systemPolicyNames,
+  systemPolicySchema,
+  withStoredVersions,
+} from "../../base/schema/index.ts";
+import { initialPolicySettings, type PolicySetting } from "../../base/schema/project-settings.ts";
 import {
   changeSystemPolicy,
   readMinimums,
   readSystemPolicy,
   type SystemPolicy,
-} from "./policy.store.ts";
-import type { ImmutableRule } from "./rules.core.ts";
+} from "../../base/settings/policies/policy.store.ts";
+import type { ImmutableRule } from "../../base/settings/policies/rules.core.ts";
+import { readMetadata } from "../../base/settings/projects/project-metadata.api.ts";
+import { findProject, type Project } from "../../base/settings/projects/projects.store.ts";
+import { selectorsOf } from "../../content/immutability/immutability.core.ts";
+import { apiRule as apiImmutableRule, ruleOf } from "../../content/immutability/immutable.api.ts";
+import {
+  findRuleProblem,
+  hasSameSelectors,
+  type RuleSelectors,
+} from "../../content/tags/rule-matches.ts";
+import { apiRule, hasOwnFields } from "../../delivery/retention/policy.core.ts";
+import { parseRules } from "../../delivery/retention/rules.api.ts";
 
 export const systemPolicyRoutes = systemPolicyNames.flatMap((name) => {
   const path = `/api/v2.0/system/policies/${name}` as const;

@@ -2,19 +2,19 @@
 
 import { type Env, skewMsMax } from "@sampan/env";
 import type { Entry, Key, Reader, Store } from "@sampan/kv/txn";
-import { readAge } from "../../../meta/ages/ages.ts";
-import { keyAfter } from "../../../meta/keys.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
-import { isReadOnly } from "../../configuration/configuration.store.ts";
-import { findDeletedProject } from "../../projects/deleted-projects.store.ts";
-import { findProjectById } from "../../projects/projects.store.ts";
-import { idPrefixAt } from "../entries/keys.store.ts";
-import { entryIn, listedEntries } from "../entries/records.store.ts";
-import { removeEntry } from "../entries/removal.store.ts";
-import { isInOrder, readEntryAge } from "../period/entry-age.ts";
-import { keptMsOf, readTrashPeriod } from "../period/period.store.ts";
-import { expireDeletedProjects } from "../projects/deleted.store.ts";
-import { skipUnreadable } from "./purge-plan.ts";
+import { readAge } from "../../base/meta/ages/ages.ts";
+import { keyAfter } from "../../base/meta/keys.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { findDeletedProject } from "../../base/settings/projects/deleted-projects.store.ts";
+import { findProjectById } from "../../base/settings/projects/projects.store.ts";
+import { isReadOnly } from "../../base/settings/system/configuration.store.ts";
+import { idPrefixAt } from "../../content/trash/entries/keys.store.ts";
+import { entryIn, listedEntries } from "../../content/trash/entries/records.store.ts";
+import { removeEntry } from "../../content/trash/entries/removal.store.ts";
+import { isInOrder, readEntryAge } from "../../content/trash/period/entry-age.ts";
+import { keptMsOf, readTrashPeriod } from "../../content/trash/period/period.store.ts";
+import { skipUnreadable } from "../../content/trash/space/purge-plan.ts";
+import { expireDeletedProjects } from "./projects/deleted.store.ts";
 
 /** Returns the number of entries removed. It reads only the oldest entry of a project with none due. */
 export async function expireTrash(

@@ -2,18 +2,18 @@
 
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { BlobStore } from "../../blobs/blobs.ts";
-import type { JobKind } from "../../jobs/job-kind.ts";
-import type { Feature } from "../../management/feature.ts";
-import { withDeps } from "../../management/route.ts";
-import { createArtifactContent } from "../artifacts/artifact-content.ts";
-import { rollbackRoute } from "../tag-history/rollback.api.ts";
+import type { Feature } from "../../access/api/feature.ts";
+import { withDeps } from "../../access/api/route.ts";
+import type { BlobStore } from "../../base/blobs/blobs.ts";
+import type { JobKind } from "../../base/jobs/job-kind.ts";
+import { createArtifactContent } from "../../content/artifacts/artifact-content.ts";
+import { expiryLoop } from "./expiry.job.ts";
 import { type RestoreParameters, restoreJob } from "./plans/queue.ts";
 import { restoreJobRoutes } from "./plans/restores.api.ts";
 import { deletedProjectRoutes } from "./projects/projects.api.ts";
 import type { Restorer } from "./restore/restoration.store.ts";
 import { restoreRoutes } from "./restore/restore.api.ts";
-import { expiryLoop } from "./space/expiry.job.ts";
+import { rollbackRoute } from "./rollback.api.ts";
 
 export function createUndoFeature(
   env: Env,

@@ -4,30 +4,30 @@
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
 import { type Digest, digestHex } from "@sampan/oci/model";
-import { actorOf } from "../../auth/auth.ts";
-import { failed } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
-import { projectIn, read, reply, route } from "../../management/route.ts";
-import { isoTime } from "../../management/time.ts";
+import { failed } from "../../access/api/failure.ts";
+import type { ApiReply, ApiRequest, Context } from "../../access/api/route.ts";
+import { projectIn, read, reply, route } from "../../access/api/route.ts";
+import { actorOf } from "../../access/auth/auth.ts";
 import {
   type TagRollback,
   type TagRollbackRequest,
   tagRollbackRequestSchema,
   tagRollbackSchema,
-} from "../../schema/index.ts";
-import type { ArtifactContent } from "../artifacts/artifact-content.store.ts";
-import { repositoryPath } from "../artifacts/path-params.api.ts";
-import { restoreArtifact } from "../trash/restore/artifact.ts";
-import { describeFailure } from "../trash/restore/failure.ts";
-import { mayDeleteIn } from "../trash/restore/restore.api.ts";
-import { restoreWarnings } from "../trash/restore/warnings.ts";
+} from "../../base/schema/index.ts";
+import { isoTime } from "../../base/schema/time.ts";
+import type { ArtifactContent } from "../../content/artifacts/artifact-content.store.ts";
+import { repositoryPath } from "../../content/artifacts/path-params.api.ts";
 import {
   type History,
   type HistoryParams,
   historyAt,
   historyParams,
   stateAtTime,
-} from "./history.api.ts";
+} from "../../content/tag-history/history.api.ts";
+import { restoreArtifact } from "./restore/artifact.ts";
+import { describeFailure } from "./restore/failure.ts";
+import { mayDeleteIn } from "./restore/restore.api.ts";
+import { restoreWarnings } from "./restore/warnings.ts";
 
 export const rollbackRoute = route({
   operation: "sampanRollbackTag",

@@ -7,13 +7,13 @@ import type { AddressInfo } from "node:net";
 import { decodeItems, encodeEnd, encodeItem } from "@sampan/backup/items";
 import type { Item } from "@sampan/backup/source";
 import { computeDigest } from "@sampan/oci/model";
-import { basic } from "../../auth/testing/auth-world.ts";
+import { type Api, admin, check, codeOf } from "../../access/api/testing/api-world.ts";
+import { auditEntries } from "../../access/api/testing/audit-entries.ts";
+import { basic } from "../../access/auth/testing/auth-world.ts";
+import { epochRecord, firstEpoch } from "../../base/meta/epoch.ts";
+import { isStored, repository, value } from "../../base/meta/testing/meta-world.ts";
+import { backupOriginHeader, backupsPath } from "../../base/schema/index.ts";
 import { commitBlob } from "../../content/blobs/blob-links.ts";
-import { type Api, admin, check, codeOf } from "../../management/testing/api-world.ts";
-import { auditEntries } from "../../management/testing/audit-entries.ts";
-import { epochRecord, firstEpoch } from "../../meta/epoch.ts";
-import { isStored, repository, value } from "../../meta/testing/meta-world.ts";
-import { backupOriginHeader, backupsPath } from "../../schema/index.ts";
 
 async function readItems(api: Api, hold: string): Promise<{ origin: string; items: Item[] }> {
   const { port } = api.server.address() as AddressInfo;

@@ -1,18 +1,18 @@
-// The routes from which `sampan backup create` reads. schema/backup.ts describes the protocol.
+// The routes from which `sampan backup create` reads. base/schema/backup.ts describes the protocol.
 
 import { Readable } from "node:stream";
 import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
 import { StoreError } from "@sampan/kv/txn";
-import { actorOf } from "../../auth/auth.ts";
+import { denyIfExpiring } from "../../access/api/delegation.ts";
+import { commitFailed, failed } from "../../access/api/failure.ts";
+import type { ApiReply, ApiRequest, Context, Route } from "../../access/api/route.ts";
+import { reply, route } from "../../access/api/route.ts";
+import { actorOf } from "../../access/auth/auth.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { pathParams } from "../../base/schema/api.ts";
+import type { ApiBackupHold } from "../../base/schema/index.ts";
+import { backupHoldSchema, backupOriginHeader, backupsPath } from "../../base/schema/index.ts";
 import { holdLifeMs, holdsMax } from "../../content/gc/backup-holds.ts";
-import { denyIfExpiring } from "../../management/delegation.ts";
-import { commitFailed, failed } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { reply, route } from "../../management/route.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { pathParams } from "../../schema/api.ts";
-import type { ApiBackupHold } from "../../schema/index.ts";
-import { backupHoldSchema, backupOriginHeader, backupsPath } from "../../schema/index.ts";
 import {
   createHold,
   deleteHold,

@@ -8,8 +8,8 @@ import {
   testImage,
   value,
   withMeta,
-} from "../../meta/testing/meta-world.ts";
-import type { ApiBackupSchedule } from "../../schema/index.ts";
+} from "../../base/meta/testing/meta-world.ts";
+import type { ApiBackupSchedule } from "../../base/schema/index.ts";
 import { backupChecks } from "./backup.health.ts";
 import { changeBackupSchedule } from "./schedule.store.ts";
 import { recordManualBackup } from "./status.store.ts";

@@ -9,12 +9,12 @@ import {
   shellWord,
 } from "@sampan/env/health";
 import type { Reader, Snapshot } from "@sampan/kv/txn";
+import { projectOf } from "../../base/core/project-name.ts";
+import { masterKeysOf } from "../../base/meta/master-keys.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import type { ApiBackupSchedule } from "../../base/schema/index.ts";
+import { findProject } from "../../base/settings/projects/projects.store.ts";
 import { listRepositories } from "../../content/repositories/repositories.ts";
-import { projectOf } from "../../core/project-name.ts";
-import { masterKeysOf } from "../../meta/master-keys.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import type { ApiBackupSchedule } from "../../schema/index.ts";
-import { findProject } from "../projects/projects.store.ts";
 import type { BackupDeps } from "./reading.ts";
 import { listBackupSchedules } from "./schedule.store.ts";
 import { readManualBackups } from "./status.store.ts";

@@ -4,13 +4,13 @@
 
 import { type Env, errorMessage } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { type BlobLocation, type BlobStore, deletedTogetherMax } from "../../blobs/blobs.ts";
-import { overriding } from "../../blobs/overriding.ts";
+import { type BlobLocation, type BlobStore, deletedTogetherMax } from "../../base/blobs/blobs.ts";
+import { overriding } from "../../base/blobs/overriding.ts";
+import { type Loop, loop } from "../../base/meta/loop.ts";
+import { isStoreFailure } from "../../base/meta/outcome.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { isReadOnly } from "../../base/settings/system/configuration.store.ts";
 import { listHolds } from "../../content/gc/backup-holds.ts";
-import { type Loop, loop } from "../../meta/loop.ts";
-import { isStoreFailure } from "../../meta/outcome.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { isReadOnly } from "../configuration/configuration.store.ts";
 import {
   deferDeletions,
   deleteExpiredHolds,

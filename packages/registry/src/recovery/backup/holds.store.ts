@@ -9,8 +9,13 @@
 
 import { type Env, err, ok, type Result } from "@sampan/env";
 import type { Key, Reader, Store, Timestamp } from "@sampan/kv/txn";
-import type { BlobLocation } from "../../blobs/blobs.ts";
-import { checkBlobLocation } from "../../blobs/location.ts";
+import type { BlobLocation } from "../../base/blobs/blobs.ts";
+import { checkBlobLocation } from "../../base/blobs/location.ts";
+import { createOutbox } from "../../base/events/outbox.ts";
+import { fields, text, u64 } from "../../base/meta/key-formats.ts";
+import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
+import { millisecondsOf } from "../../base/meta/snapshot.ts";
+import { empty, table } from "../../base/meta/table.ts";
 import {
   backupHolds,
   type Hold,
@@ -19,11 +24,6 @@ import {
   holdsMax,
   listHolds,
 } from "../../content/gc/backup-holds.ts";
-import { createOutbox } from "../../events/outbox.ts";
-import { fields, text, u64 } from "../../meta/key-formats.ts";
-import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { millisecondsOf } from "../../meta/snapshot.ts";
-import { empty, table } from "../../meta/table.ts";
 import { incarnationId, noteBackup } from "./origin.store.ts";
 
 export const holdRenewMs = 15_000;

@@ -4,8 +4,8 @@ import { createBackup, createLookup } from "@sampan/backup";
 import { createMemoryDestination, createMemorySource } from "@sampan/backup/testing";
 import { createNodeEnv } from "@sampan/env/node";
 import { computeDigest } from "@sampan/oci/model";
+import { live } from "../../base/meta/record-state.ts";
 import { manifestContents } from "../../content/manifests/content-records.ts";
-import { live } from "../../meta/record-state.ts";
 import { createBackupRepairSource } from "./repair-source.ts";
 
 test("an older backup supplies a blob, and a manifest from its records", async () => {

@@ -2,9 +2,13 @@
 
 import type { Env } from "@sampan/env";
 import type { Digest } from "@sampan/oci/model";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { listDamaged } from "../storage/stored.store.ts";
-import { reportSuspect, type VerificationDeps, verifyStored } from "../storage/verification.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { listDamaged } from "../../content/damage/stored.store.ts";
+import {
+  reportSuspect,
+  type VerificationDeps,
+  verifyStored,
+} from "../../content/damage/verification.ts";
 
 const pageRecords = 100;
 

@@ -2,21 +2,21 @@
 
 import { IoError } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { listExecutions, stopExecution } from "../../jobs/executions.ts";
-import { isFinal } from "../../jobs/jobs.core.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { changeConfiguration } from "../configuration/configuration.store.ts";
-import { deleteGrants } from "../oidc/grants.store.ts";
-import { savePolicy } from "../preheat/policies.ts";
-import { listPolicies as listPreheatPolicies } from "../preheat/records.store.ts";
-import { listPolicies as listReplicationPolicies } from "../replication/policies/policies.store.ts";
-import { updatePolicy } from "../replication/policies/policies.ts";
-import { savePolicy as saveRetentionPolicy } from "../retention/policies.ts";
-import { scanPolicies, vendorOf } from "../retention/records.store.ts";
+import { deleteGrants } from "../../access/oidc/grants.store.ts";
+import { listExecutions, stopExecution } from "../../base/jobs/executions.ts";
+import { isFinal } from "../../base/jobs/jobs.core.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { changeConfiguration } from "../../base/settings/system/configuration.store.ts";
+import { savePolicy } from "../../delivery/preheat/policies.ts";
+import { listPolicies as listPreheatPolicies } from "../../delivery/preheat/records.store.ts";
+import { savePolicy as saveRetentionPolicy } from "../../delivery/retention/policies.ts";
+import { scanPolicies, vendorOf } from "../../delivery/retention/records.store.ts";
 import {
   listPolicies as listWebhookPolicies,
   savePolicy as saveWebhookPolicy,
-} from "../webhooks/policies.store.ts";
+} from "../../delivery/webhooks/policies.store.ts";
+import { listPolicies as listReplicationPolicies } from "../../remote/replication/policies/policies.store.ts";
+import { updatePolicy } from "../../remote/replication/policies/policies.ts";
 
 /** Names; that of a project's policy is `PROJECT/NAME`. */
 export interface EnabledPolicies {

@@ -9,18 +9,18 @@
 
 import { type Env, IoError, ok } from "@sampan/env";
 import type { Entry, Reader, Store, Transaction } from "@sampan/kv/txn";
+import { copyRecord } from "../../base/meta/copy.ts";
+import { epochRecord } from "../../base/meta/epoch.ts";
+import { formatRecord, restoringFormat } from "../../base/meta/format.ts";
+import { under } from "../../base/meta/keys.ts";
+import { type Attempt, runTransaction } from "../../base/meta/outcome.ts";
+import { readable } from "../../base/meta/record-bytes.ts";
+import { scanPages } from "../../base/meta/scan-pages.ts";
+import { oneSnapshot, withSnapshot } from "../../base/meta/snapshot.ts";
+import { json } from "../../base/meta/table.ts";
 import { blobRecords } from "../../content/blobs/blob-records.ts";
-import { copyRecord } from "../../meta/copy.ts";
-import { epochRecord } from "../../meta/epoch.ts";
-import { formatRecord, restoringFormat } from "../../meta/format.ts";
-import { under } from "../../meta/keys.ts";
-import { type Attempt, runTransaction } from "../../meta/outcome.ts";
-import { readable } from "../../meta/record-bytes.ts";
-import { scanPages } from "../../meta/scan-pages.ts";
-import { oneSnapshot, withSnapshot } from "../../meta/snapshot.ts";
-import { json } from "../../meta/table.ts";
-import { putSuspect, suspectAt } from "../storage/suspects.store.ts";
-import { restartTrashPeriods } from "../trash/period/period.store.ts";
+import { putSuspect, suspectAt } from "../../content/damage/suspects.store.ts";
+import { restartTrashPeriods } from "../../content/trash/period/period.store.ts";
 import { hasPrefix, isBackedUp } from "./backed-up.store.ts";
 import { restoredFrom } from "./origin.store.ts";
 

@@ -8,17 +8,22 @@ import { createMemoryEngine } from "@sampan/kv/engine/memory";
 import { type Store, transactionKeysMax } from "@sampan/kv/txn";
 import { createStrictStore, strictCalm } from "@sampan/kv/txn/strict";
 import { computeDigest } from "@sampan/oci/model";
-import { checkBlobLocation, newBlobLocation } from "../../blobs/location.ts";
-import { createMemoryBlobs } from "../../blobs/memory.ts";
-import { readBlobBody } from "../../blobs/whole-body.ts";
-import { sequencerLease } from "../../events/sequencer-lease.ts";
-import { readEpoch } from "../../meta/epoch.ts";
-import { formatRecord, isInstalled } from "../../meta/format.ts";
-import { bytes } from "../../meta/keys.ts";
-import { currentTimestamp, withSnapshot } from "../../meta/snapshot.ts";
-import { entriesOf } from "../../meta/testing/invariants.ts";
-import { failure, overlapped, undeterminedOnce, value } from "../../meta/testing/meta-world.ts";
-import { install } from "../system/installation.store.ts";
+import { checkBlobLocation, newBlobLocation } from "../../base/blobs/location.ts";
+import { createMemoryBlobs } from "../../base/blobs/memory.ts";
+import { readBlobBody } from "../../base/blobs/whole-body.ts";
+import { sequencerLease } from "../../base/events/sequencer-lease.ts";
+import { readEpoch } from "../../base/meta/epoch.ts";
+import { formatRecord, isInstalled } from "../../base/meta/format.ts";
+import { bytes } from "../../base/meta/keys.ts";
+import { currentTimestamp, withSnapshot } from "../../base/meta/snapshot.ts";
+import { entriesOf } from "../../base/meta/testing/invariants.ts";
+import {
+  failure,
+  overlapped,
+  undeterminedOnce,
+  value,
+} from "../../base/meta/testing/meta-world.ts";
+import { install } from "../../operation/startup/installation.store.ts";
 import {
   beginRestore,
   findRestore,

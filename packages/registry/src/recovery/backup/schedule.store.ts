@@ -2,13 +2,13 @@
 
 import { ok, type Result } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
-import type { EventBody } from "../../events/event.ts";
-import { createOutbox } from "../../events/outbox.ts";
-import { readReasonToWait, waitingText } from "../../meta/hold.ts";
-import { text } from "../../meta/key-formats.ts";
-import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { json, table } from "../../meta/table.ts";
+import type { EventBody } from "../../base/events/event.ts";
+import { createOutbox } from "../../base/events/outbox.ts";
+import { readReasonToWait, waitingText } from "../../base/meta/hold.ts";
+import { text } from "../../base/meta/key-formats.ts";
+import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { json, table } from "../../base/meta/table.ts";
 
 /** Times are in milliseconds since the epoch. */
 export interface BackupScheduleState {

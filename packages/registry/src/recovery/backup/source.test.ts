@@ -9,22 +9,11 @@ import { createMemoryEngine } from "@sampan/kv/engine/memory";
 import { type Store, snapshotAgeMsMax } from "@sampan/kv/txn";
 import { type StrictRates, strictCalm, strictStorm } from "@sampan/kv/txn/strict";
 import { computeDigest, type Digest } from "@sampan/oci/model";
-import { createMemoryBlobs, type MemoryBlobs } from "../../blobs/memory.ts";
-import { blobRecords } from "../../content/blobs/blob-records.ts";
-import { locationOwners } from "../../content/blobs/locations.ts";
-import { backupHolds, holdLifeMs, holdsMax, listHolds } from "../../content/gc/backup-holds.ts";
-import { locateBlobs } from "../../content/manifests/batch-lookups.ts";
-import { manifestContents } from "../../content/manifests/content-records.ts";
-import { tagRecords } from "../../content/manifests/manifest-records.ts";
-import { manifestInlineBytesMax } from "../../content/manifests/manifests.ts";
-import { createUpload, uploadRecords } from "../../content/uploads/uploads.ts";
-import { manifestOf, ociManifest } from "../../distribution/testing/registry-world.ts";
-import type { UploadSessions } from "../../distribution/uploads/sessions.ts";
-import { createSweep, unnamedGraceMs } from "../../distribution/uploads/sweep.ts";
-import { outboxRows } from "../../events/tables.ts";
-import { lastNumbers } from "../../meta/settings.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { brokenInvariants } from "../../meta/testing/invariants.ts";
+import { createMemoryBlobs, type MemoryBlobs } from "../../base/blobs/memory.ts";
+import { outboxRows } from "../../base/events/tables.ts";
+import { lastNumbers } from "../../base/meta/settings.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { brokenInvariants } from "../../base/meta/testing/invariants.ts";
 import {
   type MetaWorld,
   persist,
@@ -32,9 +21,20 @@ import {
   tag,
   value,
   withMeta,
-} from "../../meta/testing/meta-world.ts";
+} from "../../base/meta/testing/meta-world.ts";
+import { changeConfiguration } from "../../base/settings/system/configuration.store.ts";
+import { blobRecords } from "../../content/blobs/blob-records.ts";
+import { locationOwners } from "../../content/blobs/locations.ts";
+import { manifestOf, ociManifest } from "../../content/distribution/testing/registry-world.ts";
+import type { UploadSessions } from "../../content/distribution/uploads/sessions.ts";
+import { createSweep, unnamedGraceMs } from "../../content/distribution/uploads/sweep.ts";
+import { backupHolds, holdLifeMs, holdsMax, listHolds } from "../../content/gc/backup-holds.ts";
+import { locateBlobs } from "../../content/manifests/batch-lookups.ts";
+import { manifestContents } from "../../content/manifests/content-records.ts";
+import { tagRecords } from "../../content/manifests/manifest-records.ts";
+import { manifestInlineBytesMax } from "../../content/manifests/manifests.ts";
+import { createUpload, uploadRecords } from "../../content/uploads/uploads.ts";
 import { createRegistry, type Registry } from "../../registry.ts";
-import { changeConfiguration } from "../configuration/configuration.store.ts";
 import { catchUpEveryMs, deferringBlobs } from "./deferred-deletions.job.ts";
 import { createHold, deleteHold, holdRenewMs, renewHold } from "./holds.store.ts";
 import { openSession } from "./source.ts";

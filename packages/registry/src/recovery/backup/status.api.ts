@@ -1,16 +1,16 @@
 // The state of backups and the request for a scheduled one now, for the portal and `sampan backup`.
 
-import { listHolds } from "../../content/gc/backup-holds.ts";
-import { commitFailed, failed } from "../../management/failure.ts";
-import { read, reply, route } from "../../management/route.ts";
-import { isoTime } from "../../management/time.ts";
-import { millisecondsOf } from "../../meta/snapshot.ts";
+import { commitFailed, failed } from "../../access/api/failure.ts";
+import { read, reply, route } from "../../access/api/route.ts";
+import { millisecondsOf } from "../../base/meta/snapshot.ts";
 import {
   backupResultSchema,
   backupRunSchema,
   backupStatusSchema,
   backupsPath,
-} from "../../schema/index.ts";
+} from "../../base/schema/index.ts";
+import { isoTime } from "../../base/schema/time.ts";
+import { listHolds } from "../../content/gc/backup-holds.ts";
 import type { BackupDeps } from "./reading.ts";
 import { requestBackup, whyBackupsWait } from "./schedule.store.ts";
 import { readManualBackups, recordManualBackup } from "./status.store.ts";

@@ -3,11 +3,11 @@
 import { isDeepStrictEqual } from "node:util";
 import { ok, type Result } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
-import { createOutbox } from "../../events/outbox.ts";
-import { single } from "../../meta/key-formats.ts";
-import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { json, table } from "../../meta/table.ts";
-import type { ApiBackupOutcome, ApiBackupStatus } from "../../schema/index.ts";
+import { createOutbox } from "../../base/events/outbox.ts";
+import { single } from "../../base/meta/key-formats.ts";
+import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
+import { json, table } from "../../base/meta/table.ts";
+import type { ApiBackupOutcome, ApiBackupStatus } from "../../base/schema/index.ts";
 import { backupFailed } from "./schedule.store.ts";
 
 type Results = ApiBackupStatus["manual"];

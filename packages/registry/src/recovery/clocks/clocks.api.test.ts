@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { mock } from "node:test";
 import { leapHoldMs, newHistory, trustedTime } from "@sampan/env";
-import { check } from "../../management/testing/api-world.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import { check } from "../../access/api/testing/api-world.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
 import { readClocks } from "./clocks.store.ts";
 import { SharedHistory } from "./shared-history.ts";
 

@@ -2,11 +2,11 @@
 // one take it over from its next reading.
 
 import { earliestTimeMs, ok, timesAgree, trustedTime } from "@sampan/env";
-import { actorOf } from "../../auth/identity.ts";
-import { commitFailed, failed } from "../../management/failure.ts";
-import { reply, route } from "../../management/route.ts";
-import { isoTime } from "../../management/time.ts";
-import { runTransaction } from "../../meta/outcome.ts";
+import { commitFailed, failed } from "../../access/api/failure.ts";
+import { reply, route } from "../../access/api/route.ts";
+import { actorOf } from "../../access/auth/identity.ts";
+import { runTransaction } from "../../base/meta/outcome.ts";
+import { isoTime } from "../../base/schema/time.ts";
 import { dropUnconfirmed } from "./clocks.store.ts";
 
 export const clocksRoutes = [

@@ -10,12 +10,12 @@ import {
   withoutUnconfirmed,
 } from "@sampan/env";
 import type { Reader, Transaction } from "@sampan/kv/txn";
-import { readEvents, readHead } from "../../events/log.ts";
-import { single } from "../../meta/key-formats.ts";
-import { ignoreUnreadable } from "../../meta/record-bytes.ts";
-import { json, table } from "../../meta/table.ts";
-import { adminId } from "../users/tables.store.ts";
-import { findUserById } from "../users/users.store.ts";
+import { adminId } from "../../access/users/tables.store.ts";
+import { findUserById } from "../../access/users/users.store.ts";
+import { readEvents, readHead } from "../../base/events/log.ts";
+import { single } from "../../base/meta/key-formats.ts";
+import { ignoreUnreadable } from "../../base/meta/record-bytes.ts";
+import { json, table } from "../../base/meta/table.ts";
 
 /** Beyond this, the oldest readings are dropped. */
 const readingsMax = 64;

@@ -11,8 +11,8 @@ import {
   withCorrection,
 } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { commit } from "../recovery/target.store.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { commit } from "../target.store.ts";
 import {
   type ClocksRecord,
   estimateHistory,

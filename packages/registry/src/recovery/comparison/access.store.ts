@@ -1,12 +1,15 @@
 // Closes a project again that lost commits had made private or internal, or had deleted. It never opens one.
 
 import type { Transaction } from "@sampan/kv/txn";
-import { createOutbox } from "../../events/outbox.ts";
-import { type Visibility, visibilities } from "../../schema/project-visibility.ts";
-import { allowsAnonymous } from "../configuration/configuration.store.ts";
+import { createOutbox } from "../../base/events/outbox.ts";
+import { type Visibility, visibilities } from "../../base/schema/project-visibility.ts";
+import {
+  effectiveVisibility,
+  restrictProject,
+} from "../../base/settings/projects/projects.store.ts";
+import { type ProjectRecord, projectRecords } from "../../base/settings/projects/tables.store.ts";
+import { allowsAnonymous } from "../../base/settings/system/configuration.store.ts";
 import { madeMs, objectOf, type StoredEntry } from "../journal/entries.core.ts";
-import { effectiveVisibility, restrictProject } from "../projects/projects.store.ts";
-import { type ProjectRecord, projectRecords } from "../projects/tables.store.ts";
 
 /**
  * Takes the project's entry in each branch. The narrowest counts, because a later branch may have inherited

@@ -2,11 +2,11 @@
 // store, and gives up nothing that a rebuild could bring back.
 
 import { ok } from "@sampan/env";
-import { actorOf } from "../../auth/identity.ts";
-import { commitFailed } from "../../management/failure.ts";
-import { reply, route } from "../../management/route.ts";
-import { epochsOf } from "../../meta/epoch.ts";
-import { runTransaction } from "../../meta/outcome.ts";
+import { commitFailed } from "../../access/api/failure.ts";
+import { reply, route } from "../../access/api/route.ts";
+import { actorOf } from "../../access/auth/identity.ts";
+import { epochsOf } from "../../base/meta/epoch.ts";
+import { runTransaction } from "../../base/meta/outcome.ts";
 import { resumePulls } from "./progress.store.ts";
 
 export const comparisonRoutes = [

@@ -2,9 +2,9 @@
 
 import type { HealthCheck } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
+import { epochsOf, readEpoch } from "../../base/meta/epoch.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
 import { comparisons } from "../../content/journal/lost-purges.store.ts";
-import { epochsOf, readEpoch } from "../../meta/epoch.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
 import { awaitsCheck, refusesPulls } from "./progress.store.ts";
 
 const remedy =

@@ -2,15 +2,10 @@
 
 import assert from "node:assert/strict";
 import { IoError } from "@sampan/env";
-import { overriding } from "../../blobs/overriding.ts";
-import { comparisons } from "../../content/journal/lost-purges.store.ts";
-import { tieCopy } from "../../content/manifests/lazy-copies.ts";
-import { manifestLinks } from "../../content/manifests/manifest-records.ts";
-import { deleteTag } from "../../content/manifests/manifest-removal.ts";
-import { createTag } from "../../content/tags/tag-creation.ts";
-import { createOutbox } from "../../events/outbox.ts";
-import { readEpoch } from "../../meta/epoch.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import { overriding } from "../../base/blobs/overriding.ts";
+import { createOutbox } from "../../base/events/outbox.ts";
+import { readEpoch } from "../../base/meta/epoch.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
 import {
   nowMs,
   repository,
@@ -18,21 +13,29 @@ import {
   testImage,
   testIndex,
   value,
-} from "../../meta/testing/meta-world.ts";
-import { changeConfiguration } from "../configuration/configuration.store.ts";
-import { createImmutableRule, deleteImmutableRule } from "../immutability/immutable-tags.store.ts";
+} from "../../base/meta/testing/meta-world.ts";
+import { changeConfiguration } from "../../base/settings/system/configuration.store.ts";
+import { changeBlobOwnership } from "../../content/damage/blob-ownership.store.ts";
+import {
+  createImmutableRule,
+  deleteImmutableRule,
+} from "../../content/immutability/immutable-tags.store.ts";
+import { comparisons } from "../../content/journal/lost-purges.store.ts";
+import { addArtifactLabel } from "../../content/labels/artifact-labels.store.ts";
+import { createLabel } from "../../content/labels/labels.store.ts";
+import { tieCopy } from "../../content/manifests/lazy-copies.ts";
+import { manifestLinks } from "../../content/manifests/manifest-records.ts";
+import { deleteTag } from "../../content/manifests/manifest-removal.ts";
+import { deleteRepository } from "../../content/repositories/repository-deletion.store.ts";
+import { createTag } from "../../content/tags/tag-creation.ts";
+import { purgeEntries } from "../../content/trash/entries/purge.store.ts";
+import { createProject } from "../../projects/lifecycle/project-creation.store.ts";
+import { deleteProject } from "../../projects/lifecycle/project-removal.store.ts";
 import { encodeFile } from "../journal/format.ts";
 import { listJournal, readFile } from "../journal/reader.ts";
 import { journalState } from "../journal/tables.store.ts";
-import { addArtifactLabel } from "../labels/artifact-labels.store.ts";
-import { createLabel } from "../labels/labels.store.ts";
 import { settleLoss } from "../lost-commits/decision.ts";
-import { createProject } from "../projects/project-creation.store.ts";
-import { deleteProject } from "../projects/project-removal.store.ts";
-import { deleteRepository } from "../projects/repository-deletion.store.ts";
 import { rebuild } from "../rebuild/rebuild.ts";
-import { changeBlobOwnership } from "../storage/blob-ownership.store.ts";
-import { purgeEntries } from "../trash/entries/purge.store.ts";
 import { listHolders, purgeAgain } from "./purge.store.ts";
 import { replay } from "./replay.ts";
 import { app, by, good, hourMs, leaked, project, type Scene, scenario } from "./testing/scene.ts";

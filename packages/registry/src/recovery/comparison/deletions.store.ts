@@ -3,8 +3,11 @@
 
 import type { Key, Reader } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
+import { listIds, scanRows } from "../../base/meta/table-scans.ts";
+import { projectRecords } from "../../base/settings/projects/tables.store.ts";
 import { repushes } from "../../content/gc/tables.ts";
 import type { Subject } from "../../content/journal/subjects.core.ts";
+import { labelRecords } from "../../content/labels/tables.store.ts";
 import { manifestOutlines } from "../../content/manifests/content-records.ts";
 import {
   type ManifestOf,
@@ -19,7 +22,6 @@ import {
 } from "../../content/repositories/repositories.ts";
 import { manifestTags } from "../../content/tags/tag-times.ts";
 import type { TagName } from "../../content/tags/tag-versions.ts";
-import { listIds, scanRows } from "../../meta/table-scans.ts";
 import {
   type DeletionEntry,
   deletionOf,
@@ -31,8 +33,6 @@ import {
   type Row,
 } from "../journal/entries.core.ts";
 import { entryAcrossBranches } from "../journal/precedence.core.ts";
-import { labelRecords } from "../labels/tables.store.ts";
-import { projectRecords } from "../projects/tables.store.ts";
 import { endingIn } from "./purged-projects.store.ts";
 
 type Deletable = Exclude<Subject, { readonly type: "blob" }>;

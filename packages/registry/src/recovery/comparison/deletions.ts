@@ -3,19 +3,22 @@
 
 import { type Env, IoError, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { listIds } from "../../base/meta/table-scans.ts";
+import { deleteArtifact } from "../../content/artifacts/deletion/artifact-removal.store.ts";
 import { projectDeletions } from "../../content/gc/tables.ts";
+import { deleteLabel } from "../../content/labels/labels.store.ts";
 import { deleteTag } from "../../content/manifests/manifest-removal.ts";
+import { deleteRepository } from "../../content/repositories/repository-deletion.store.ts";
 import { finishDeletion, listDeletions } from "../../content/repositories/repository-removal.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { listIds } from "../../meta/table-scans.ts";
-import { deleteArtifact } from "../artifacts/deletion/artifact-removal.store.ts";
+import {
+  deleteProject,
+  finishProjectDeletion,
+} from "../../projects/lifecycle/project-removal.store.ts";
 import { keyOf, scopesOf } from "../journal/entries.core.ts";
 import { entryAcrossBranches } from "../journal/precedence.core.ts";
 import type { ObjectRows } from "../journal/reader.ts";
-import { deleteLabel } from "../labels/labels.store.ts";
-import { deleteProject, finishProjectDeletion } from "../projects/project-removal.store.ts";
-import { deleteRepository } from "../projects/repository-deletion.store.ts";
-import type { Target } from "../recovery/target.store.ts";
+import type { Target } from "../target.store.ts";
 import { type Deletion, examine, findStored, type LostDeletion } from "./deletions.store.ts";
 
 export type OnRepeated = (

@@ -2,10 +2,10 @@
 
 import assert from "node:assert/strict";
 import { IoError } from "@sampan/env";
+import { epochRecord, readEpoch } from "../../base/meta/epoch.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { repository, testImage } from "../../base/meta/testing/meta-world.ts";
 import { lostPurges } from "../../content/journal/lost-purges.store.ts";
-import { epochRecord, readEpoch } from "../../meta/epoch.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { repository, testImage } from "../../meta/testing/meta-world.ts";
 import { encodeFile, encodeRow, partName, runName } from "../journal/format.ts";
 import { journalState } from "../journal/tables.store.ts";
 import { settleLoss } from "../lost-commits/decision.ts";

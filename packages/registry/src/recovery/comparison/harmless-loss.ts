@@ -1,11 +1,11 @@
 // Ends a loss if the journal covers all lost commits, and the store has everything that it describes.
 
 import type { Env } from "@sampan/env";
+import { projectOf } from "../../base/core/project-name.ts";
+import type { Epoch } from "../../base/meta/epoch.ts";
+import { type Read, snapshotPerRead } from "../../base/meta/snapshot.ts";
 import type { Comparison, Cut } from "../../content/journal/lost-purges.store.ts";
 import type { Subject } from "../../content/journal/subjects.core.ts";
-import { projectOf } from "../../core/project-name.ts";
-import type { Epoch } from "../../meta/epoch.ts";
-import { type Read, snapshotPerRead } from "../../meta/snapshot.ts";
 import {
   nameOf,
   objectOf,

@@ -2,17 +2,17 @@
 
 import { IoError } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
+import { readHead } from "../../base/events/log.ts";
+import { eventSkips, outboxRows } from "../../base/events/tables.ts";
+import { type Epoch, epochRecord, readEpoch } from "../../base/meta/epoch.ts";
 import {
   type Comparison,
   type Cut,
   comparisons,
   hasPurgesLeft,
 } from "../../content/journal/lost-purges.store.ts";
-import { readHead } from "../../events/log.ts";
-import { eventSkips, outboxRows } from "../../events/tables.ts";
-import { type Epoch, epochRecord, readEpoch } from "../../meta/epoch.ts";
 import { journalState } from "../journal/tables.store.ts";
-import { commit } from "../recovery/target.store.ts";
+import { commit } from "../target.store.ts";
 import { comparisonLeases } from "./tables.store.ts";
 
 /** The push of a further event counts as new, so its image stays. */

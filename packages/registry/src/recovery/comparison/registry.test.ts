@@ -2,14 +2,14 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { entriesOf } from "../../meta/testing/invariants.ts";
-import { repository, value } from "../../meta/testing/meta-world.ts";
-import { changeConfiguration } from "../configuration/configuration.store.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { entriesOf } from "../../base/meta/testing/invariants.ts";
+import { repository, value } from "../../base/meta/testing/meta-world.ts";
+import { changeConfiguration } from "../../base/settings/system/configuration.store.ts";
+import { openSite } from "../../remote/replication/testing/sites.ts";
+import { referenceOf } from "../../remote/replication/transfer/item.core.ts";
 import { JournalWriter } from "../journal/writer.job.ts";
 import { recordLoss } from "../lost-commits/decision.ts";
-import { openSite } from "../replication/testing/sites.ts";
-import { referenceOf } from "../replication/transfer/item.core.ts";
 
 /** Returns whether the purged image and another one are served. */
 async function pullAfterLoss(t: TestContext, { isReadOnly = false }): Promise<boolean[]> {

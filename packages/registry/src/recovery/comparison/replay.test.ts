@@ -1,14 +1,18 @@
 // What the replay repeats by itself, and what it leaves alone.
 
 import assert from "node:assert/strict";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { nowMs, value } from "../../base/meta/testing/meta-world.ts";
+import type { Visibility } from "../../base/schema/project-visibility.ts";
+import {
+  changeProject,
+  effectiveVisibility,
+  findProject,
+} from "../../base/settings/projects/projects.store.ts";
 import { manifestLinks } from "../../content/manifests/manifest-records.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { nowMs, value } from "../../meta/testing/meta-world.ts";
-import type { Visibility } from "../../schema/project-visibility.ts";
+import { deleteProject } from "../../projects/lifecycle/project-removal.store.ts";
 import { journalState } from "../journal/tables.store.ts";
 import { recordLoss } from "../lost-commits/decision.ts";
-import { deleteProject } from "../projects/project-removal.store.ts";
-import { changeProject, effectiveVisibility, findProject } from "../projects/projects.store.ts";
 import { app, by, good, hourMs, leaked, project, type Scene, scenario } from "./testing/scene.ts";
 
 async function set(s: Scene, visibility: Visibility, atMs = nowMs): Promise<void> {

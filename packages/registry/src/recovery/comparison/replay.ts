@@ -10,7 +10,14 @@
 
 import type { Env } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
-import { revalidateMs } from "../../auth/verification/credential-cache.ts";
+import { revalidateMs } from "../../access/auth/verification/credential-cache.ts";
+import type { OutboxEvent } from "../../base/events/event.ts";
+import { eventsAfter, loggedEvents, outboxRows } from "../../base/events/tables.ts";
+import { readable } from "../../base/meta/record-bytes.ts";
+import { scanPages } from "../../base/meta/scan-pages.ts";
+import { snapshotPerRead, withSnapshot } from "../../base/meta/snapshot.ts";
+import { hasRows } from "../../base/meta/table-scans.ts";
+import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
 import {
   type Comparison,
   type Cut,
@@ -18,24 +25,17 @@ import {
   hasPurgesLeft,
   lostPurges,
 } from "../../content/journal/lost-purges.store.ts";
-import type { OutboxEvent } from "../../events/event.ts";
-import { eventsAfter, loggedEvents, outboxRows } from "../../events/tables.ts";
-import { readable } from "../../meta/record-bytes.ts";
-import { scanPages } from "../../meta/scan-pages.ts";
-import { snapshotPerRead, withSnapshot } from "../../meta/snapshot.ts";
-import { hasRows } from "../../meta/table-scans.ts";
-import { readConfiguration } from "../configuration/configuration.store.ts";
+import { spare } from "../../content/journal/pushes.store.ts";
 import { hasPurge, objectOf, type Row, type StoredEntry } from "../journal/entries.core.ts";
 import { installationOf } from "../journal/format.ts";
 import { type ObjectRows, openJournal } from "../journal/reader.ts";
-import type { Target } from "../recovery/target.store.ts";
+import type { Target } from "../target.store.ts";
 import { closeAgain } from "./access.store.ts";
 import { type DeletionRequest, LostDeletions, type OnRepeated } from "./deletions.ts";
 import { type ComparisonDeps, openLostRows, readPages } from "./lost-rows.ts";
 import { advance, whileUnchanged } from "./progress.store.ts";
 import { listHolders, purgeAgain } from "./purge.store.ts";
 import { decidePurge } from "./purged-projects.store.ts";
-import { spare } from "./pushes.store.ts";
 
 const purgesTogether = 32;
 const eventsTogether = 256;

@@ -1,8 +1,8 @@
 // The lease of the comparison of the metadata store with the journal.
 
-import { single } from "../../meta/key-formats.ts";
-import { timedLease } from "../../meta/leases.ts";
-import { json, table } from "../../meta/table.ts";
+import { single } from "../../base/meta/key-formats.ts";
+import { timedLease } from "../../base/meta/leases.ts";
+import { json, table } from "../../base/meta/table.ts";
 
 export const comparisonLeases = table({
   prefix: ["epoch", 5],

@@ -1,19 +1,19 @@
-// Reaches the verdict on copies (meta/copy.ts), and ends it. See docs/development/adr/0069-copies.md.
+// Reaches the verdict on copies (base/meta/copy.ts), and ends it. See docs/development/adr/0069-copies.md.
 
 import { type Env, errorMessage, IoError, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
-import { blobOwnership, findBlobOwnership } from "../../meta/blob-ownership.ts";
+import { blobOwnership, findBlobOwnership } from "../../base/meta/blob-ownership.ts";
 import {
   type Copy,
   copyRecord,
   isCertain,
   type KnownLocation,
   readVerdict,
-} from "../../meta/copy.ts";
-import { single } from "../../meta/key-formats.ts";
-import { type CommitFailure, isStoreFailure, runTransaction } from "../../meta/outcome.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { json, table } from "../../meta/table.ts";
+} from "../../base/meta/copy.ts";
+import { single } from "../../base/meta/key-formats.ts";
+import { type CommitFailure, isStoreFailure, runTransaction } from "../../base/meta/outcome.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { json, table } from "../../base/meta/table.ts";
 import { renewIncarnation } from "../backup/origin.store.ts";
 import { proofOf } from "./challenge.core.ts";
 import { isAt, type StoreLocation } from "./location.core.ts";

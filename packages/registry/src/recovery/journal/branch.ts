@@ -7,13 +7,13 @@
 import { type Env, IoError } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
 import { computeDigest, digestHex } from "@sampan/oci/model";
-import type { BlobStore } from "../../blobs/blobs.ts";
-import { cursors, findCursor, putCursor } from "../../events/cursors.ts";
-import { readHead } from "../../events/log.ts";
-import { readEpoch } from "../../meta/epoch.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { commit } from "../recovery/target.store.ts";
-import { readBlobOwnership } from "../storage/blob-ownership.store.ts";
+import type { BlobStore } from "../../base/blobs/blobs.ts";
+import { cursors, findCursor, putCursor } from "../../base/events/cursors.ts";
+import { readHead } from "../../base/events/log.ts";
+import { readEpoch } from "../../base/meta/epoch.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { readBlobOwnership } from "../../content/damage/blob-ownership.store.ts";
+import { commit } from "../target.store.ts";
 import type { Row, StoredEntry } from "./entries.core.ts";
 import {
   branchName,

@@ -2,18 +2,19 @@
 // current records, so handling an event twice or out of order does no harm.
 
 import type { Key, Reader } from "@sampan/kv/txn";
+import { projectOf } from "../../base/core/project-name.ts";
+import { findCursor } from "../../base/events/cursors.ts";
+import type { OutboxEvent } from "../../base/events/event.ts";
+import { readEntry, readHead } from "../../base/events/log.ts";
+import { loggedEvents, outboxRows } from "../../base/events/tables.ts";
+import { readable, unlessUnreadable } from "../../base/meta/record-bytes.ts";
+import { scanPages } from "../../base/meta/scan-pages.ts";
+import { oneSnapshot, type Read } from "../../base/meta/snapshot.ts";
+import { listPublicProjects } from "../../base/settings/projects/projects.store.ts";
+import { journalNotes, type Note } from "../../content/journal/notes.store.ts";
 import type { Subject } from "../../content/journal/subjects.core.ts";
 import { manifestOutlines } from "../../content/manifests/content-records.ts";
 import { referenceRows } from "../../content/references.ts";
-import { projectOf } from "../../core/project-name.ts";
-import { findCursor } from "../../events/cursors.ts";
-import type { OutboxEvent } from "../../events/event.ts";
-import { readEntry, readHead } from "../../events/log.ts";
-import { loggedEvents, outboxRows } from "../../events/tables.ts";
-import { readable, unlessUnreadable } from "../../meta/record-bytes.ts";
-import { scanPages } from "../../meta/scan-pages.ts";
-import { oneSnapshot, type Read } from "../../meta/snapshot.ts";
-import { listPublicProjects } from "../projects/projects.store.ts";
 import {
   hasHistory,
   keyOf,
@@ -31,7 +32,6 @@ import {
   lacksLabelId,
   ruleChangedBy,
 } from "./events.store.ts";
-import { journalNotes, type Note } from "./notes.store.ts";
 import { pageSubjects, readEntries } from "./records.store.ts";
 import type { JournalState } from "./state.core.ts";
 import { journalCursor } from "./state.store.ts";

@@ -5,18 +5,12 @@ import { isDeepStrictEqual } from "node:util";
 import { gunzipSync } from "node:zlib";
 import { IoError } from "@sampan/env";
 import { strictStorm } from "@sampan/kv/txn/strict";
-import { overriding } from "../../blobs/overriding.ts";
-import { commitBlob } from "../../content/blobs/blob-links.ts";
-import { manifestContents } from "../../content/manifests/content-records.ts";
-import { tagRecords } from "../../content/manifests/manifest-records.ts";
-import { deleteManifest, deleteTag } from "../../content/manifests/manifest-removal.ts";
-import { lowerPushTime } from "../../content/manifests/push-times.ts";
-import { createTag } from "../../content/tags/tag-creation.ts";
-import type { ProjectName } from "../../core/project-name.ts";
-import { createOutbox } from "../../events/outbox.ts";
-import { purgeEventsBefore } from "../../events/purge.ts";
-import { epochRecord } from "../../meta/epoch.ts";
-import { under } from "../../meta/keys.ts";
+import { overriding } from "../../base/blobs/overriding.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { createOutbox } from "../../base/events/outbox.ts";
+import { purgeEventsBefore } from "../../base/events/purge.ts";
+import { epochRecord } from "../../base/meta/epoch.ts";
+import { under } from "../../base/meta/keys.ts";
 import {
   blobBytes,
   digestOf,
@@ -26,10 +20,16 @@ import {
   tag,
   testImage,
   value,
-} from "../../meta/testing/meta-world.ts";
-import { changeConfiguration } from "../configuration/configuration.store.ts";
-import { changeProject } from "../projects/projects.store.ts";
-import { changeBlobOwnership } from "../storage/blob-ownership.store.ts";
+} from "../../base/meta/testing/meta-world.ts";
+import { changeProject } from "../../base/settings/projects/projects.store.ts";
+import { changeConfiguration } from "../../base/settings/system/configuration.store.ts";
+import { commitBlob } from "../../content/blobs/blob-links.ts";
+import { changeBlobOwnership } from "../../content/damage/blob-ownership.store.ts";
+import { manifestContents } from "../../content/manifests/content-records.ts";
+import { tagRecords } from "../../content/manifests/manifest-records.ts";
+import { deleteManifest, deleteTag } from "../../content/manifests/manifest-removal.ts";
+import { lowerPushTime } from "../../content/manifests/push-times.ts";
+import { createTag } from "../../content/tags/tag-creation.ts";
 import { openBranch } from "./branch.ts";
 import { openJournal } from "./reader.ts";
 import { runsMax } from "./state.core.ts";

@@ -1,33 +1,40 @@
 // The journal records what protects or withdraws content: labels, purges and changes of rules.
 
 import assert from "node:assert/strict";
-import { tieCopy } from "../../content/manifests/lazy-copies.ts";
-import { deleteManifest } from "../../content/manifests/manifest-removal.ts";
-import { repositoryRecords } from "../../content/repositories/repositories.ts";
-import type { ProjectName } from "../../core/project-name.ts";
-import { findCursor, putCursor } from "../../events/cursors.ts";
-import { readHead } from "../../events/log.ts";
-import { createOutbox } from "../../events/outbox.ts";
-import { blobOwnership } from "../../meta/blob-ownership.ts";
-import { currentTimestamp } from "../../meta/snapshot.ts";
-import { nowMs, pushImage, testImage, value } from "../../meta/testing/meta-world.ts";
-import { changeConfiguration } from "../configuration/configuration.store.ts";
-import { addArtifactLabel, removeArtifactLabel } from "../labels/artifact-labels.store.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { findCursor, putCursor } from "../../base/events/cursors.ts";
+import { readHead } from "../../base/events/log.ts";
+import { createOutbox } from "../../base/events/outbox.ts";
+import { blobOwnership } from "../../base/meta/blob-ownership.ts";
+import { currentTimestamp } from "../../base/meta/snapshot.ts";
+import { nowMs, pushImage, testImage, value } from "../../base/meta/testing/meta-world.ts";
+import { findProject } from "../../base/settings/projects/projects.store.ts";
+import { changeConfiguration } from "../../base/settings/system/configuration.store.ts";
+import { changeBlobOwnership } from "../../content/damage/blob-ownership.store.ts";
+import { journalNotes } from "../../content/journal/notes.store.ts";
+import {
+  addArtifactLabel,
+  removeArtifactLabel,
+} from "../../content/labels/artifact-labels.store.ts";
 import {
   changeLabel,
   createLabel,
   deleteLabel,
   removeProjectLabels,
-} from "../labels/labels.store.ts";
-import { artifactLabelsMax, labelRecords, manifestLabels } from "../labels/tables.store.ts";
-import { deleteCopy } from "../lazy-pull/removal.ts";
-import { findProject } from "../projects/projects.store.ts";
-import { changeBlobOwnership } from "../storage/blob-ownership.store.ts";
-import { auditPurge } from "../trash/entries/purge.store.ts";
+} from "../../content/labels/labels.store.ts";
+import {
+  artifactLabelsMax,
+  labelRecords,
+  manifestLabels,
+} from "../../content/labels/tables.store.ts";
+import { deleteCopy } from "../../content/lazy-pull/removal.ts";
+import { tieCopy } from "../../content/manifests/lazy-copies.ts";
+import { deleteManifest } from "../../content/manifests/manifest-removal.ts";
+import { repositoryRecords } from "../../content/repositories/repositories.ts";
+import { auditPurge } from "../../content/trash/entries/purge.store.ts";
 import { openBranch } from "./branch.ts";
 import { deletionOf } from "./entries.core.ts";
 import { decodeRow, encodeFile, indexName, type Line } from "./format.ts";
-import { journalNotes } from "./notes.store.ts";
 import { openJournal } from "./reader.ts";
 import { findState, journalCursor } from "./state.store.ts";
 import { journalState } from "./tables.store.ts";

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { IoError } from "@sampan/env";
-import type { SideFiles } from "../../blobs/side-files.ts";
-import { repository } from "../../meta/testing/meta-world.ts";
+import type { SideFiles } from "../../base/blobs/side-files.ts";
+import { repository } from "../../base/meta/testing/meta-world.ts";
 import { encodeFile, encodeRow, partName, runName } from "./format.ts";
 import { readParts } from "./reader.ts";
 

@@ -1,7 +1,7 @@
 // What the metadata store has of the journal.
 
-import { single } from "../../meta/key-formats.ts";
-import { json, type Repair, table } from "../../meta/table.ts";
+import { single } from "../../base/meta/key-formats.ts";
+import { json, type Repair, table } from "../../base/meta/table.ts";
 import { type JournalState, withGap } from "./state.core.ts";
 
 /** Without it, a new branch begins. */

@@ -2,14 +2,15 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { IoError, trustedTime } from "@sampan/env";
-import { parseBlobLocation } from "../../blobs/location.ts";
+import { parseBlobLocation } from "../../base/blobs/location.ts";
+import { cutoffMs } from "../../base/meta/ages/ages.ts";
+import { readReasonToWait } from "../../base/meta/hold.ts";
+import { snapshotPerRead, withSnapshot } from "../../base/meta/snapshot.ts";
+import { hasRows } from "../../base/meta/table-scans.ts";
 import { locationOwners } from "../../content/blobs/locations.ts";
 import { comparisons, hasPurgesLeft } from "../../content/journal/lost-purges.store.ts";
-import { cutoffMs } from "../../meta/ages/ages.ts";
-import { readReasonToWait } from "../../meta/hold.ts";
-import { snapshotPerRead, withSnapshot } from "../../meta/snapshot.ts";
-import { hasRows } from "../../meta/table-scans.ts";
-import { commit } from "../recovery/target.store.ts";
+import { journalNotes, type Note, noteForJournal } from "../../content/journal/notes.store.ts";
+import { commit } from "../target.store.ts";
 import {
   asRows,
   type Branch,
@@ -23,7 +24,6 @@ import {
 } from "./branch.ts";
 import { type Fill, hasPurge, type Row } from "./entries.core.ts";
 import { branchOf, indexName, partsIn, partsOf, runOf } from "./format.ts";
-import { journalNotes, type Note, noteForJournal } from "./notes.store.ts";
 import { afterFill, entryAcrossBranches, newerRow } from "./precedence.core.ts";
 import { type JournalFault, merge, openJournal, readFile, readParts } from "./reader.ts";
 import { scanEntries } from "./records.store.ts";

@@ -3,10 +3,10 @@
 
 import { type Env, errorMessage } from "@sampan/env";
 import { waitAtMost } from "@sampan/env/async";
-import { findCursor, putCursor } from "../../events/cursors.ts";
-import { LeaseWatch } from "../../meta/leases.ts";
-import { type Loop, loop, type Next } from "../../meta/loop.ts";
-import { snapshotPerRead, withSnapshot } from "../../meta/snapshot.ts";
+import { findCursor, putCursor } from "../../base/events/cursors.ts";
+import { LeaseWatch } from "../../base/meta/leases.ts";
+import { type Loop, loop, type Next } from "../../base/meta/loop.ts";
+import { snapshotPerRead, withSnapshot } from "../../base/meta/snapshot.ts";
 import {
   asRows,
   type Branch,

@@ -2,8 +2,8 @@
 
 import type { Env } from "@sampan/env";
 import type { Transaction } from "@sampan/kv/txn";
-import { type Epoch, epochRecord, type Loss, readEpoch } from "../../meta/epoch.ts";
-import { commit } from "../recovery/target.store.ts";
+import { type Epoch, epochRecord, type Loss, readEpoch } from "../../base/meta/epoch.ts";
+import { commit } from "../target.store.ts";
 import { readCounterFiles, restoreCounters } from "./commit-counters.ts";
 import type { Stores } from "./evidence.ts";
 

@@ -13,10 +13,10 @@ import {
   type Timestamp,
   type Transaction,
 } from "@sampan/kv/txn";
+import { outboxRows } from "../../base/events/tables.ts";
+import { readable } from "../../base/meta/record-bytes.ts";
+import { lastNumbers, sequences } from "../../base/meta/settings.ts";
 import { locationOwners } from "../../content/blobs/locations.ts";
-import { outboxRows } from "../../events/tables.ts";
-import { readable } from "../../meta/record-bytes.ts";
-import { lastNumbers, sequences } from "../../meta/settings.ts";
 import { hasPrefix } from "../backup/backed-up.store.ts";
 import { fastCounters } from "../numbers/numbers.core.ts";
 import { isRoutine } from "./routine-events.ts";

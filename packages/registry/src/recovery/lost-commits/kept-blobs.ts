@@ -1,12 +1,12 @@
 // Keeps the blobs that lost commits may have referenced.
 
 import type { Env } from "@sampan/env";
-import type { BlobLocation, BlobStore } from "../../blobs/blobs.ts";
-import { overriding } from "../../blobs/overriding.ts";
-import { mayBeUnwitnessed, predatesLoss } from "../../distribution/uploads/lost-records.ts";
-import { readReasonToWait } from "../../meta/hold.ts";
-import { isStoreFailure } from "../../meta/outcome.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import type { BlobLocation, BlobStore } from "../../base/blobs/blobs.ts";
+import { overriding } from "../../base/blobs/overriding.ts";
+import { readReasonToWait } from "../../base/meta/hold.ts";
+import { isStoreFailure } from "../../base/meta/outcome.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { mayBeUnwitnessed, predatesLoss } from "../../content/distribution/uploads/lost-records.ts";
 import type { Stores } from "./evidence.ts";
 import type { EpochWatch } from "./watch.ts";
 

@@ -5,16 +5,21 @@ import { bindChecks, runChecks } from "@sampan/env/health";
 import { openEmbeddedStore } from "@sampan/kv/embedded";
 import { createMemoryEngine } from "@sampan/kv/engine/memory";
 import { ServerChangedError, type Store } from "@sampan/kv/txn";
-import type { BlobStore } from "../../blobs/blobs.ts";
-import { createMemoryBlobs } from "../../blobs/memory.ts";
-import { overriding } from "../../blobs/overriding.ts";
-import { predatesLoss } from "../../distribution/uploads/lost-records.ts";
-import { createOutbox } from "../../events/outbox.ts";
-import { outboxRows } from "../../events/tables.ts";
-import { epochRecord, readEpoch } from "../../meta/epoch.ts";
-import { lastNumbers, nextNumber } from "../../meta/settings.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { digestOf, type MetaWorld, repository, withMeta } from "../../meta/testing/meta-world.ts";
+import type { BlobStore } from "../../base/blobs/blobs.ts";
+import { createMemoryBlobs } from "../../base/blobs/memory.ts";
+import { overriding } from "../../base/blobs/overriding.ts";
+import { createOutbox } from "../../base/events/outbox.ts";
+import { outboxRows } from "../../base/events/tables.ts";
+import { epochRecord, readEpoch } from "../../base/meta/epoch.ts";
+import { lastNumbers, nextNumber } from "../../base/meta/settings.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import {
+  digestOf,
+  type MetaWorld,
+  repository,
+  withMeta,
+} from "../../base/meta/testing/meta-world.ts";
+import { predatesLoss } from "../../content/distribution/uploads/lost-records.ts";
 import { countersMax } from "./commit-counters.ts";
 import { settleLoss } from "./decision.ts";
 import { lostCommits, unstableStore } from "./lost-commits.health.ts";

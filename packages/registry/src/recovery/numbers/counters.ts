@@ -1,10 +1,10 @@
 // Reads and moves all counters whose numbers are seen outside the store.
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
-import { readHead } from "../../events/log.ts";
-import { skipEvents } from "../../events/tables.ts";
-import { readNextNumbers, takeNumbers } from "../../jobs/executions.ts";
-import { lastNumber, reserveNumber, sequences } from "../../meta/settings.ts";
+import { readHead } from "../../base/events/log.ts";
+import { skipEvents } from "../../base/events/tables.ts";
+import { readNextNumbers, takeNumbers } from "../../base/jobs/executions.ts";
+import { lastNumber, reserveNumber, sequences } from "../../base/meta/settings.ts";
 import type { Numbers } from "./numbers.core.ts";
 
 /** Members and scanners take no numbers from their sequences. */

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Store } from "@sampan/kv/txn";
-import { createMemorySideFiles, type SideFiles } from "../../blobs/side-files.ts";
-import { appendEvents, countLogged, readHead, verifyEvents } from "../../events/log.ts";
-import { chainStart } from "../../events/tables.ts";
-import { type Epochs, firstEpoch } from "../../meta/epoch.ts";
-import { runRound } from "../../meta/loop-runner.ts";
-import { reserveNumber } from "../../meta/settings.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { withMeta } from "../../meta/testing/meta-world.ts";
+import { createMemorySideFiles, type SideFiles } from "../../base/blobs/side-files.ts";
+import { appendEvents, countLogged, readHead, verifyEvents } from "../../base/events/log.ts";
+import { chainStart } from "../../base/events/tables.ts";
+import { type Epochs, firstEpoch } from "../../base/meta/epoch.ts";
+import { runRound } from "../../base/meta/loop-runner.ts";
+import { reserveNumber } from "../../base/meta/settings.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { withMeta } from "../../base/meta/testing/meta-world.ts";
 import { readNumbers } from "./counters.ts";
-import { createNumbersFeature } from "./index.ts";
+import { createNumbersFeature } from "./feature.ts";
 import { type Numbers, skip } from "./numbers.core.ts";
 
 interface Scene {

@@ -4,12 +4,12 @@
 import { type Env, errorMessage } from "@sampan/env";
 import { waitAtMost } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
-import type { BlobStore } from "../../blobs/blobs.ts";
+import type { BlobStore } from "../../base/blobs/blobs.ts";
+import { epochsOf } from "../../base/meta/epoch.ts";
+import { type Loop, loop } from "../../base/meta/loop.ts";
+import { isStoreFailure } from "../../base/meta/outcome.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
 import { noteLostVersions } from "../../content/tags/tag-versions.ts";
-import { epochsOf } from "../../meta/epoch.ts";
-import { type Loop, loop } from "../../meta/loop.ts";
-import { isStoreFailure } from "../../meta/outcome.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
 import { raiseNumbers, readNumbers } from "./counters.ts";
 import { raiseMarks } from "./marks.ts";
 import { highestOf, type Numbers, needsMark, skip } from "./numbers.core.ts";

@@ -8,15 +8,15 @@ import {
   manifestBytesMax,
   parseManifest,
 } from "@sampan/oci/model";
-import type { BlobStore } from "../../blobs/blobs.ts";
-import { parseBlobLocation } from "../../blobs/location.ts";
-import { readBlobBody } from "../../blobs/whole-body.ts";
+import type { BlobStore } from "../../base/blobs/blobs.ts";
+import { parseBlobLocation } from "../../base/blobs/location.ts";
+import { readBlobBody } from "../../base/blobs/whole-body.ts";
+import { projectOf } from "../../base/core/project-name.ts";
 import { blobRecords } from "../../content/blobs/blob-records.ts";
 import { type ManifestContent, outlineOf } from "../../content/manifests/content-records.ts";
 import { pushTagsMax } from "../../content/manifests/manifest-push.ts";
-import { projectOf } from "../../core/project-name.ts";
 import type { ManifestEntry, TagEntry } from "../journal/entries.core.ts";
-import type { Target } from "../recovery/target.store.ts";
+import type { Target } from "../target.store.ts";
 import type { BlobTable } from "./blob-table.ts";
 import type { Deletions } from "./deletions.store.ts";
 import { type Found, type Item, linkBlobs, recordBlobs, writeItems } from "./manifests.store.ts";

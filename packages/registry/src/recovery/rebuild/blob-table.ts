@@ -3,11 +3,11 @@
 
 import { createHash } from "node:crypto";
 import type { Digest } from "@sampan/oci/model";
-import type { BlobLocation, BlobStore } from "../../blobs/blobs.ts";
-import { streamBlobBody } from "../../blobs/body-stream.ts";
-import { parseBlobLocation } from "../../blobs/location.ts";
+import type { BlobLocation, BlobStore } from "../../base/blobs/blobs.ts";
+import { streamBlobBody } from "../../base/blobs/body-stream.ts";
+import { parseBlobLocation } from "../../base/blobs/location.ts";
+import type { Read } from "../../base/meta/snapshot.ts";
 import { findLocations } from "../../content/blobs/locations.ts";
-import type { Read } from "../../meta/snapshot.ts";
 import type { BlobEntry } from "../journal/entries.core.ts";
 
 const pageLines = 32;

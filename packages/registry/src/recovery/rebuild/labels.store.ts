@@ -2,19 +2,19 @@
 // which the journal and the recycle bin refer to it.
 
 import type { Transaction } from "@sampan/kv/txn";
-import { createOutbox } from "../../events/outbox.ts";
-import { reserveNumber } from "../../meta/settings.ts";
-import { idSequences, takeId } from "../imported-ids/ids.store.ts";
-import type { LabelEntry, ManifestEntry } from "../journal/entries.core.ts";
-import { mayHave, writeArtifactLabel } from "../labels/artifact-labels.store.ts";
-import { findLabel } from "../labels/labels.store.ts";
+import { createOutbox } from "../../base/events/outbox.ts";
+import { idSequences, takeId } from "../../base/meta/imported-ids.store.ts";
+import { reserveNumber } from "../../base/meta/settings.ts";
+import { findProject } from "../../base/settings/projects/projects.store.ts";
+import { mayHave, writeArtifactLabel } from "../../content/labels/artifact-labels.store.ts";
+import { findLabel } from "../../content/labels/labels.store.ts";
 import {
   artifactLabelsMax,
   type LabelRecord,
   labelNames,
   labelRecords,
-} from "../labels/tables.store.ts";
-import { findProject } from "../projects/projects.store.ts";
+} from "../../content/labels/tables.store.ts";
+import type { LabelEntry, ManifestEntry } from "../journal/entries.core.ts";
 import type { Deletions } from "./deletions.store.ts";
 import { displacedInfix } from "./owners.core.ts";
 import { rebuildActor } from "./projects.store.ts";

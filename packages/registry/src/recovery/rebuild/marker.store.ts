@@ -1,8 +1,8 @@
 // Marks a store that a rebuild is filling from nothing. No registry starts on it until that has finished.
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
-import { formatRecord } from "../../meta/format.ts";
-import { setting } from "../../meta/table.ts";
+import { formatRecord } from "../../base/meta/format.ts";
+import { setting } from "../../base/meta/table.ts";
 
 export const rebuildMarker = setting<object>("rebuilding", {
   name: "the marker of an unfinished rebuild",

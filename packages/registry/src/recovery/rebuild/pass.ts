@@ -2,7 +2,8 @@
 // second reader supplies them. One repository's tags and indexes are in memory at a time.
 
 import { type Digest, parseRepositoryName, type RepositoryName } from "@sampan/oci/model";
-import { type ProjectName, parseProjectName } from "../../core/project-name.ts";
+import { type ProjectName, parseProjectName } from "../../base/core/project-name.ts";
+import { noteCount } from "../../content/quotas/tables.store.ts";
 import {
   type DeletionEntry,
   deletionOf,
@@ -16,7 +17,6 @@ import {
   type TagEntry,
 } from "../journal/entries.core.ts";
 import type { Journal } from "../journal/reader.ts";
-import { noteCount } from "../quotas/tables.store.ts";
 import { type BatchDeps, Batches, loadItem, pagesOf } from "./batches.ts";
 import { rebuildLabel } from "./labels.store.ts";
 import { displace, displacedInfix, type Owners, takesImages } from "./owners.core.ts";

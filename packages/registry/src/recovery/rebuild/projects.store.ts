@@ -1,20 +1,20 @@
 // Adds the journal's projects and repositories. A project comes back private and without members.
 
 import type { Transaction } from "@sampan/kv/txn";
+import { type ProjectName, projectOf } from "../../base/core/project-name.ts";
+import { createOutbox } from "../../base/events/outbox.ts";
+import { live } from "../../base/meta/record-state.ts";
+import { setLocalName, sharedProject } from "../../base/settings/projects/local-names.store.ts";
+import { findProject, putIsPublic } from "../../base/settings/projects/projects.store.ts";
+import { projectRecords } from "../../base/settings/projects/tables.store.ts";
 import { admissionKeys, refusalIn } from "../../content/project-admission.ts";
 import {
   anyRepositories,
   repositoriesRange,
   repositoryRecords,
 } from "../../content/repositories/repositories.ts";
-import { type ProjectName, projectOf } from "../../core/project-name.ts";
-import { createOutbox } from "../../events/outbox.ts";
-import { live } from "../../meta/record-state.ts";
+import { addProject, insertProject } from "../../projects/lifecycle/project-creation.store.ts";
 import type { ProjectEntry, RepositoryEntry } from "../journal/entries.core.ts";
-import { addProject, insertProject } from "../projects/project-creation.store.ts";
-import { findProject, putIsPublic } from "../projects/projects.store.ts";
-import { projectRecords } from "../projects/tables.store.ts";
-import { setLocalName, sharedProject } from "../routing/local-names.store.ts";
 
 export const rebuildActor = "sampan-rebuild";
 export const library = sharedProject as ProjectName;

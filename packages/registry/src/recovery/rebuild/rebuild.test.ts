@@ -1,17 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { computeDigest, mediaTypes } from "@sampan/oci/model";
-import { createMemoryBlobs } from "../../blobs/memory.ts";
-import { findBlob } from "../../content/blobs/blob-links.ts";
-import { locationOwners } from "../../content/blobs/locations.ts";
-import { findCopy } from "../../content/manifests/lazy-copies.ts";
-import { manifestLinks, referrerRecords } from "../../content/manifests/manifest-records.ts";
-import { deleteManifest, deleteTag } from "../../content/manifests/manifest-removal.ts";
-import { readTagState } from "../../content/tags/tag-versions.ts";
-import { uploadRecords } from "../../content/uploads/uploads.ts";
-import type { ProjectName } from "../../core/project-name.ts";
-import { readReasonToWait } from "../../meta/hold.ts";
-import { brokenInvariants } from "../../meta/testing/invariants.ts";
+import { createMemoryBlobs } from "../../base/blobs/memory.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { readReasonToWait } from "../../base/meta/hold.ts";
+import { brokenInvariants } from "../../base/meta/testing/invariants.ts";
 import {
   blobBytes,
   digestOf,
@@ -25,8 +18,23 @@ import {
   testIndex,
   value,
   withMeta,
-} from "../../meta/testing/meta-world.ts";
-import { createImmutableRule } from "../immutability/immutable-tags.store.ts";
+} from "../../base/meta/testing/meta-world.ts";
+import { findLocalName } from "../../base/settings/projects/local-names.store.ts";
+import { effectiveVisibility, findProject } from "../../base/settings/projects/projects.store.ts";
+import { projectRecords } from "../../base/settings/projects/tables.store.ts";
+import { findBlob } from "../../content/blobs/blob-links.ts";
+import { locationOwners } from "../../content/blobs/locations.ts";
+import { createImmutableRule } from "../../content/immutability/immutable-tags.store.ts";
+import { createLabel, listLabels } from "../../content/labels/labels.store.ts";
+import { labelIdsOf } from "../../content/labels/tables.store.ts";
+import { findCopy } from "../../content/manifests/lazy-copies.ts";
+import { manifestLinks, referrerRecords } from "../../content/manifests/manifest-records.ts";
+import { deleteManifest, deleteTag } from "../../content/manifests/manifest-removal.ts";
+import { readPullLoss } from "../../content/pulls/counters.store.ts";
+import { quotaRecords } from "../../content/quotas/tables.store.ts";
+import { readTagState } from "../../content/tags/tag-versions.ts";
+import { uploadRecords } from "../../content/uploads/uploads.ts";
+import { createProject } from "../../projects/lifecycle/project-creation.store.ts";
 import { type JournalEntry, keyOf, type ManifestEntry } from "../journal/entries.core.ts";
 import {
   branchName,
@@ -36,14 +44,6 @@ import {
   partName,
   runName,
 } from "../journal/format.ts";
-import { createLabel, listLabels } from "../labels/labels.store.ts";
-import { labelIdsOf } from "../labels/tables.store.ts";
-import { createProject } from "../projects/project-creation.store.ts";
-import { effectiveVisibility, findProject } from "../projects/projects.store.ts";
-import { projectRecords } from "../projects/tables.store.ts";
-import { readPullLoss } from "../pulls/counters.store.ts";
-import { quotaRecords } from "../quotas/tables.store.ts";
-import { findLocalName } from "../routing/local-names.store.ts";
 import { previewRebuild, rebuild } from "./rebuild.ts";
 
 const team = "team" as ProjectName;

@@ -9,17 +9,17 @@
 
 import { type Env, skewMsMax } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
-import type { BlobStore } from "../../blobs/blobs.ts";
-import { readEpoch } from "../../meta/epoch.ts";
+import type { BlobStore } from "../../base/blobs/blobs.ts";
+import { readEpoch } from "../../base/meta/epoch.ts";
+import { projectRecords } from "../../base/settings/projects/tables.store.ts";
+import { putLoss as putPullLoss } from "../../content/pulls/counters.store.ts";
 import { finishBegunDeletions, type OnRepeated } from "../comparison/deletions.ts";
 import { replay } from "../comparison/replay.ts";
 import { keyOf, objectOf } from "../journal/entries.core.ts";
 import { type Journal, openJournal } from "../journal/reader.ts";
 import { recordLoss } from "../lost-commits/decision.ts";
 import { enterEpoch } from "../lost-commits/stores.ts";
-import { projectRecords } from "../projects/tables.store.ts";
-import { putLoss as putPullLoss } from "../pulls/counters.store.ts";
-import { dryRunTarget, storeTarget, type Target } from "../recovery/target.store.ts";
+import { dryRunTarget, storeTarget, type Target } from "../target.store.ts";
 import { BlobTable } from "./blob-table.ts";
 import { readRecentDeletions } from "./deletions.store.ts";
 import { isRebuilding, markIfEmpty, rebuildMarker } from "./marker.store.ts";

@@ -6,7 +6,11 @@ import { Semaphore } from "@sampan/env/async";
 import { memoryBudget } from "@sampan/env/memory";
 import type { ByteRange, Digest } from "@sampan/oci/model";
 import type { RemoteBlob } from "@sampan/oci/remote";
-import type { BlobUpload } from "../../blobs/blobs.ts";
+import type { BlobUpload } from "../../base/blobs/blobs.ts";
+import { projectOf } from "../../base/core/project-name.ts";
+import { proxyCacheActor } from "../../base/events/actor.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { isReadOnly } from "../../base/settings/system/configuration.store.ts";
 import {
   commitBlob,
   type FoundBlob,
@@ -14,12 +18,8 @@ import {
   listBlobRepositories,
   mountBlob,
 } from "../../content/blobs/blob-links.ts";
+import { readBlobRecord } from "../../content/damage/damage.store.ts";
 import { createUpload, deleteUpload } from "../../content/uploads/uploads.ts";
-import { projectOf } from "../../core/project-name.ts";
-import { proxyCacheActor } from "../../events/actor.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { isReadOnly } from "../configuration/configuration.store.ts";
-import { readBlobRecord } from "../storage/damage.store.ts";
 import { Spool } from "./spool.ts";
 import type { CacheDeps, CachedRepository, Fetched } from "./upstream.ts";
 import { limitOf, storageThrew, storeFailed } from "./upstream.ts";

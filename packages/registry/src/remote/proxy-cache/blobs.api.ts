@@ -18,9 +18,9 @@ import {
   getBlob,
   rangesOf,
   type ServedBlob,
-} from "../../distribution/endpoints/blobs.ts";
-import { type Reply, tooBusyReply } from "../../distribution/reply.ts";
-import { type Call, headerOf } from "../../distribution/request.ts";
+} from "../../content/distribution/endpoints/blobs.ts";
+import { type Reply, tooBusyReply } from "../../content/distribution/reply.ts";
+import { type Call, headerOf } from "../../content/distribution/request.ts";
 import type { BlobDownloads, BlobReader } from "./blob-downloads.ts";
 import { fetchFailureReply } from "./failure.api.ts";
 import { manifestTimeoutMs } from "./manifest-fills.ts";

@@ -4,8 +4,8 @@
 import type { Reader } from "@sampan/kv/txn";
 import type { Descriptor, Manifest, Platform, RepositoryName, Tag } from "@sampan/oci/model";
 import { parseManifest } from "@sampan/oci/model";
-import type { BlobStore } from "../../blobs/blobs.ts";
-import { readBlobBody } from "../../blobs/whole-body.ts";
+import type { BlobStore } from "../../base/blobs/blobs.ts";
+import { readBlobBody } from "../../base/blobs/whole-body.ts";
 import { locateBlobs } from "../../content/manifests/batch-lookups.ts";
 import { manifestLinks } from "../../content/manifests/manifest-records.ts";
 import { findManifest } from "../../content/manifests/manifests.ts";

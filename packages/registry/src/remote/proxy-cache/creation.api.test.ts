@@ -1,7 +1,7 @@
 // Who may create a proxy cache project.
 
 import { equal, match } from "node:assert/strict";
-import { check } from "../../management/testing/api-world.ts";
+import { check } from "../../access/api/testing/api-world.ts";
 
 check("only an administrator can create a proxy cache project", async ({ call, addUser }) => {
   const ann = await addUser("ann");

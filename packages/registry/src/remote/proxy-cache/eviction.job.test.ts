@@ -7,14 +7,14 @@ import {
   content,
   type TestImage,
 } from "@sampan/oci/testing";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { proxyCacheActor } from "../../base/events/actor.ts";
+import type { LogEvent } from "../../base/events/event.ts";
+import { runRound } from "../../base/meta/loop-runner.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { changeConfiguration } from "../../base/settings/system/configuration.store.ts";
+import { jsonOf } from "../../content/distribution/testing/http-client.ts";
 import { listTombstones } from "../../content/tags/tag-versions.ts";
-import type { ProjectName } from "../../core/project-name.ts";
-import { jsonOf } from "../../distribution/testing/http-client.ts";
-import { proxyCacheActor } from "../../events/actor.ts";
-import type { LogEvent } from "../../events/event.ts";
-import { runRound } from "../../meta/loop-runner.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { changeConfiguration } from "../configuration/configuration.store.ts";
 import { createConnect } from "../registries/connection.ts";
 import { compileFilters } from "../replication/policies/filters.core.ts";
 import type { Policy } from "../replication/policies/policy.core.ts";

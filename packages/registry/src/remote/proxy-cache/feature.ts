@@ -1,13 +1,16 @@
 // Proxy cache projects, which fetch what they lack from an upstream registry.
 
 import type { Env } from "@sampan/env";
-import type { ContentFeature } from "../../content/feature.ts";
-import type { FindMissHandler } from "../../distribution/context.ts";
-import { refuseChanges } from "../../distribution/miss-handler.ts";
-import { createProjectCache, type ProjectCacheDeps } from "../../distribution/project-cache.ts";
-import { type Loop, loop, type Next } from "../../meta/loop.ts";
+import { type Loop, loop, type Next } from "../../base/meta/loop.ts";
+import type { ContentFeature } from "../../content/content-feature.ts";
+import type { ListReclaimable } from "../../content/damage/reclaimable.ts";
+import type { FindMissHandler } from "../../content/distribution/context.ts";
+import { refuseChanges } from "../../content/distribution/miss-handler.ts";
+import {
+  createProjectCache,
+  type ProjectCacheDeps,
+} from "../../content/distribution/project-cache.ts";
 import { createConnect } from "../registries/connection.ts";
-import type { ListReclaimable } from "../storage/reclaimable.ts";
 import { createEviction, type EvictionDeps } from "./eviction.job.ts";
 import type { IdentityOptions } from "./identity.ts";
 import type { ManifestOptions } from "./manifests.api.ts";

@@ -5,10 +5,10 @@ import { createHash } from "node:crypto";
 import type { Clock } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import { formatCacheIdentity, summarizeSilences } from "@sampan/oci/model";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import type { Project } from "../projects/projects.store.ts";
-import { listKnownCaches } from "../pulls/caches.store.ts";
-import { isSilent } from "../pulls/known-cache.core.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import type { Project } from "../../base/settings/projects/projects.store.ts";
+import { listKnownCaches } from "../../content/pulls/caches.store.ts";
+import { isSilent } from "../../content/pulls/known-cache.core.ts";
 
 export interface IdentityOptions {
   readonly instance?: string;

@@ -2,16 +2,20 @@
 // ones. If the upstream does not answer, the stored entries are served.
 
 import { mediaTypes, parseDigest } from "@sampan/oci/model";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import type { DistributionContext } from "../../content/distribution/context.ts";
+import {
+  getReferrers,
+  indexOf,
+  pageReferrersMax,
+} from "../../content/distribution/endpoints/referrers.ts";
+import { getTags } from "../../content/distribution/endpoints/tags.ts";
+import { nextLink } from "../../content/distribution/links.ts";
+import { pageEntriesMax, parsePage } from "../../content/distribution/pages.ts";
+import { jsonReply, type Reply } from "../../content/distribution/reply.ts";
+import { type Call, queryOf } from "../../content/distribution/request.ts";
 import { listReferrers, type Referrer } from "../../content/manifests/referrers.ts";
 import { listTags } from "../../content/tags/tags.ts";
-import type { DistributionContext } from "../../distribution/context.ts";
-import { getReferrers, indexOf, pageReferrersMax } from "../../distribution/endpoints/referrers.ts";
-import { getTags } from "../../distribution/endpoints/tags.ts";
-import { nextLink } from "../../distribution/links.ts";
-import { pageEntriesMax, parsePage } from "../../distribution/pages.ts";
-import { jsonReply, type Reply } from "../../distribution/reply.ts";
-import { type Call, queryOf } from "../../distribution/request.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
 import { fetchFailureReply } from "./failure.api.ts";
 import type { CachedRepository, Tasks } from "./upstream.ts";
 

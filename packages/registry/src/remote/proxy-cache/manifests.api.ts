@@ -13,22 +13,22 @@ import {
   type Reference,
   uncountedHeader,
 } from "@sampan/oci/model";
-import { scannedRepositoryOf } from "../../auth/identity.ts";
-import type { PullCheck } from "../../auth/permissions/pull-check.ts";
-import type { DistributionContext, RepositoryRoute } from "../../distribution/context.ts";
+import { scannedRepositoryOf } from "../../access/auth/identity.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { replaceContent } from "../../content/damage/replacement.ts";
+import { findStored } from "../../content/damage/stored.store.ts";
+import type { DistributionContext, RepositoryRoute } from "../../content/distribution/context.ts";
 import {
   cacheOf,
   manifestReply,
   pulledAgoMs,
   pullerOf,
-} from "../../distribution/endpoints/manifests.ts";
-import { withProbeMiss } from "../../distribution/miss-handler.ts";
-import { type Reply, tryAgainReply } from "../../distribution/reply.ts";
-import { type Call, headerOf, isProbe } from "../../distribution/request.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { replaceContent } from "../storage/replacement.ts";
-import { findStored } from "../storage/stored.store.ts";
-import { lacksScan } from "../vulnerability-policy/pull-check.ts";
+} from "../../content/distribution/endpoints/manifests.ts";
+import { withProbeMiss } from "../../content/distribution/miss-handler.ts";
+import type { PullCheck } from "../../content/distribution/pull-check.ts";
+import { type Reply, tryAgainReply } from "../../content/distribution/reply.ts";
+import { type Call, headerOf, isProbe } from "../../content/distribution/request.ts";
+import { lacksScan } from "../../security/vulnerability-policy/pull-check.ts";
 import type { BlobDownloads } from "./blob-downloads.ts";
 import { fetchFailureReply } from "./failure.api.ts";
 import { createManifestFills, type Fill, manifestTimeoutMs } from "./manifest-fills.ts";

@@ -1,8 +1,8 @@
 // Maps a requested repository of a proxy cache project to its upstream name and its stored name.
 
 import { parseRepositoryName, type RepositoryName } from "@sampan/oci/model";
+import { parseMirrorHost } from "../../base/settings/values/hosts.core.ts";
 import { addressOf, type RegistryType } from "../registries/registry-type.core.ts";
-import { parseMirrorHost } from "../routing/hosts.core.ts";
 
 export interface ProxyNames {
   readonly remote: RepositoryName;

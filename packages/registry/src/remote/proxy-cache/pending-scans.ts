@@ -5,12 +5,12 @@ import { type Env, ok } from "@sampan/env";
 import { SingleFlight } from "@sampan/env/async";
 import type { Snapshot } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
 import { createManifestKinds } from "../../content/manifests/manifest-kinds.ts";
 import { statManifest } from "../../content/manifests/manifests.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { isUnfinished, readImageRecords } from "../scanning/scans/scan-status.ts";
-import { recentStates } from "../tag-history/past-states.store.ts";
-import { runnableImagesOf } from "../vulnerability-policy/pull-check.ts";
+import { recentStates } from "../../content/tag-history/past-states.store.ts";
+import { isUnfinished, readImageRecords } from "../../security/scanning/scans/scan-status.ts";
+import { runnableImagesOf } from "../../security/vulnerability-policy/pull-check.ts";
 import { keyOf } from "./manifest-fills.ts";
 import type { CacheDeps, CachedRepository } from "./upstream.ts";
 

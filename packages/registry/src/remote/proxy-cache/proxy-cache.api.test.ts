@@ -8,10 +8,10 @@ import { test } from "node:test";
 import type { Store } from "@sampan/kv/txn";
 import { mediaTypes, probeHeader } from "@sampan/oci/model";
 import { buildArtifact, buildImage, buildIndex, content, descriptorOf } from "@sampan/oci/testing";
+import { changeConfiguration } from "../../base/settings/system/configuration.store.ts";
+import { findIncompleteIndexes } from "../../content/damage/missing-children.store.ts";
+import { errorCodes, jsonOf } from "../../content/distribution/testing/http-client.ts";
 import { manifestContents } from "../../content/manifests/content-records.ts";
-import { errorCodes, jsonOf } from "../../distribution/testing/http-client.ts";
-import { changeConfiguration } from "../configuration/configuration.store.ts";
-import { findIncompleteIndexes } from "../storage/missing-children.store.ts";
 import { imageOf, layerOf, openProxyWorld } from "./testing/proxy-world.ts";
 
 const one = imageOf("one");

@@ -4,7 +4,7 @@ import { equal } from "node:assert/strict";
 import { test } from "node:test";
 import { mediaTypes } from "@sampan/oci/model";
 import { buildArtifact, buildImage, buildIndex, content, descriptorOf } from "@sampan/oci/testing";
-import { signatureTag } from "../artifacts/accessories/accessories.store.ts";
+import { signatureTag } from "../../content/artifacts/accessories/accessories.store.ts";
 import { imageOf, openProxyWorld } from "./testing/proxy-world.ts";
 
 const image = imageOf("signed");

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import { withMeta } from "../../meta/testing/meta-world.ts";
+import { withMeta } from "../../base/meta/testing/meta-world.ts";
 import { createUnsentPulls, readUnsentPulls } from "./unsent-pulls.store.ts";
 
 test("a process deletes the pulls that it has sent, but not another's later one", () =>

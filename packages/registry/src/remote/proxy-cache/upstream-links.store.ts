@@ -1,10 +1,10 @@
 // Records which projects cache a remote registry, so that a registry in use cannot be deleted.
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
-import type { ProjectName } from "../../core/project-name.ts";
-import { fields, project, u32 } from "../../meta/key-formats.ts";
-import { empty, table } from "../../meta/table.ts";
-import { listIds } from "../../meta/table-scans.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { fields, project, u32 } from "../../base/meta/key-formats.ts";
+import { empty, table } from "../../base/meta/table.ts";
+import { listIds } from "../../base/meta/table-scans.ts";
 import { holdRemoteRegistry } from "../registries/remote-registries.store.ts";
 
 export const upstreamLinks = table({

@@ -2,13 +2,13 @@
 
 import { type Env, IoError } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { ProjectName } from "../../core/project-name.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { findProject } from "../projects/projects.store.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { findProject } from "../../base/settings/projects/projects.store.ts";
+import type { RepairSource } from "../../content/damage/repair-source.ts";
 import type { Connect } from "../registries/connection.ts";
 import { findRemoteRegistry } from "../registries/remote-registries.store.ts";
 import { remoteCandidate } from "../registries/repair-candidate.ts";
-import type { RepairSource } from "../storage/repair-source.ts";
 import type { IsUpstream } from "./eviction.job.ts";
 import { createIdentify, type IdentityOptions } from "./identity.ts";
 import { isDockerHub, namespaceFor, type ProxyNames, proxyNamesOf } from "./names.core.ts";

@@ -6,8 +6,8 @@ import test from "node:test";
 import type { Result } from "@sampan/env";
 import { computeDigest } from "@sampan/oci/model";
 import { bytesSource, type RemoteFailure } from "@sampan/oci/remote";
-import { basic } from "../../auth/testing/auth-world.ts";
-import { repository, tag, value } from "../../meta/testing/meta-world.ts";
+import { basic } from "../../access/auth/testing/auth-world.ts";
+import { repository, tag, value } from "../../base/meta/testing/meta-world.ts";
 import { parseEcrUrl, registryTypes } from "./registry-type.core.ts";
 import { guarded, type Handler, openStandIn, type Seen } from "./testing/stand-in.ts";
 

@@ -2,10 +2,10 @@
 
 import assert from "node:assert/strict";
 import type { AddressInfo } from "node:net";
-import { adminPassword } from "../../auth/testing/auth-world.ts";
-import { type Api, check } from "../../management/testing/api-world.ts";
-import { pushContent } from "../../management/testing/content.ts";
-import { repository, value } from "../../meta/testing/meta-world.ts";
+import { type Api, check } from "../../access/api/testing/api-world.ts";
+import { pushContent } from "../../access/api/testing/content.ts";
+import { adminPassword } from "../../access/auth/testing/auth-world.ts";
+import { repository, value } from "../../base/meta/testing/meta-world.ts";
 import { createConnect } from "./connection.ts";
 import { askAll } from "./health.job.ts";
 import { createRemoteRegistry, deleteRemoteRegistry } from "./remote-registries.store.ts";

@@ -3,11 +3,11 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import type { Env } from "@sampan/env";
-import { type AuthWorld, withAuth } from "../../auth/testing/auth-world.ts";
-import { loop } from "../../meta/loop.ts";
-import { runLoops } from "../../meta/loop-runner.ts";
-import { value } from "../../meta/testing/meta-world.ts";
-import { openSecret, sealSecret } from "../keys/sealed-secrets.ts";
+import { type AuthWorld, withAuth } from "../../access/auth/testing/auth-world.ts";
+import { openSecret, sealSecret } from "../../access/keys/sealed-secrets.ts";
+import { loop } from "../../base/meta/loop.ts";
+import { runLoops } from "../../base/meta/loop-runner.ts";
+import { value } from "../../base/meta/testing/meta-world.ts";
 import { askAll, createRemoteHealth } from "./health.job.ts";
 import { pingRemote } from "./ping.ts";
 import {

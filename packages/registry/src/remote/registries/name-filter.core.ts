@@ -1,8 +1,8 @@
 // Works out what must be listed to find the repositories that match a name pattern.
 
 import type { Result } from "@sampan/env";
-import { matchesPattern, parsePattern } from "../../core/doublestar.ts";
-import { literalStart, markOf, parseSelector } from "../../core/selector.ts";
+import { matchesPattern, parsePattern } from "../../base/core/doublestar.ts";
+import { literalStart, markOf, parseSelector } from "../../base/core/selector.ts";
 
 export interface NameFilter {
   /** The alternatives without wildcards. */

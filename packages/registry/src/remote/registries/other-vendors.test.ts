@@ -4,8 +4,8 @@ import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
 import { computeDigest } from "@sampan/oci/model";
 import { bytesSource } from "@sampan/oci/remote";
-import { basic } from "../../auth/testing/auth-world.ts";
-import { repository, value } from "../../meta/testing/meta-world.ts";
+import { basic } from "../../access/auth/testing/auth-world.ts";
+import { repository, value } from "../../base/meta/testing/meta-world.ts";
 import { guarded, type Handler, openStandIn } from "./testing/stand-in.ts";
 
 const credentials = { username: "ann", password: "s3cret" };

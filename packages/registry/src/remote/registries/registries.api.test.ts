@@ -1,7 +1,7 @@
 // Remote registries over HTTP: the requests of Harbor's clients, and the protection of passwords.
 
 import assert from "node:assert/strict";
-import { check, codeOf } from "../../management/testing/api-world.ts";
+import { check, codeOf } from "../../access/api/testing/api-world.ts";
 import { login, withOther } from "./testing/other-registry.ts";
 
 const registries = "/api/v2.0/registries";

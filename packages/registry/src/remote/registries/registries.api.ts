@@ -7,22 +7,21 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { XStatic } from "typebox/schema";
-import { viaRoute } from "../../management/audit-state.ts";
-import { commitFailed, failed } from "../../management/failure.ts";
+import { viaRoute } from "../../access/api/audit-state.ts";
+import { commitFailed, failed } from "../../access/api/failure.ts";
 import {
   comparatorOf,
   containsIgnoringCase,
   type Filtered,
   matches,
   parseFilter,
-} from "../../management/filter.ts";
-import { pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
-import type { ApiReply, Audit, Context } from "../../management/route.ts";
-import { changeBy, read, reply, route } from "../../management/route.ts";
-import { isoTime } from "../../management/time.ts";
-import { withWarnings } from "../../management/unapplied.ts";
-import type { CommitFailure } from "../../meta/outcome.ts";
-import { pathParams } from "../../schema/api.ts";
+} from "../../access/api/filter.ts";
+import { pagedReply, pageOf, pageQuery } from "../../access/api/paging.ts";
+import type { ApiReply, Audit, Context } from "../../access/api/route.ts";
+import { changeBy, read, reply, route } from "../../access/api/route.ts";
+import { withWarnings } from "../../access/api/unapplied.ts";
+import type { CommitFailure } from "../../base/meta/outcome.ts";
+import { pathParams } from "../../base/schema/api.ts";
 import {
   type ApiRegistry,
   type ApiRegistryChange,
@@ -33,8 +32,9 @@ import {
   registryProvidersSchema,
   registryRequestSchema,
   registrySchema,
-} from "../../schema/index.ts";
-import { listLabels } from "../labels/labels.store.ts";
+} from "../../base/schema/index.ts";
+import { isoTime } from "../../base/schema/time.ts";
+import { listLabels } from "../../content/labels/labels.store.ts";
 import { pingRemote } from "./ping.ts";
 import { loginBackoffOf } from "./refused-logins.ts";
 import {

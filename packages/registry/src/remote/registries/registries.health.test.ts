@@ -1,6 +1,6 @@
 import { equal, match } from "node:assert/strict";
-import { check } from "../../management/testing/api-world.ts";
-import { findingsOf } from "../../management/testing/findings.ts";
+import { check } from "../../access/api/testing/api-world.ts";
+import { findingsOf } from "../../access/api/testing/findings.ts";
 import { askAll } from "./health.job.ts";
 import { login, withOther } from "./testing/other-registry.ts";
 

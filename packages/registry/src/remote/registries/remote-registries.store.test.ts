@@ -10,7 +10,7 @@ import {
   undeterminedOnce,
   value,
   withMeta,
-} from "../../meta/testing/meta-world.ts";
+} from "../../base/meta/testing/meta-world.ts";
 import {
   changeRemoteRegistry,
   createRemoteRegistry,

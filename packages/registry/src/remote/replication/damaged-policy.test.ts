@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
 import { replicationPolicies } from "./policies/policies.store.ts";
 import { readBacklog } from "./policies/status.job.ts";
 import { caughtUp, openPeer, openSite } from "./testing/sites.ts";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { readEvents } from "../../events/log.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { setHold } from "../../meta/testing/holds.ts";
+import { readEvents } from "../../base/events/log.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { setHold } from "../../base/meta/testing/holds.ts";
 import { replicationStuck } from "./replication.health.ts";
 import {
   by,

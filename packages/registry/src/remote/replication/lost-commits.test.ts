@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { skipEvents } from "../../base/events/tables.ts";
 import { noteLostVersions } from "../../content/tags/tag-versions.ts";
-import { skipEvents } from "../../events/tables.ts";
 import { by, caughtUp, openPeer, openPlainPeer, openSite } from "./testing/sites.ts";
 
 for (const [kind, open] of [

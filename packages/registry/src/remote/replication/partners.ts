@@ -4,9 +4,9 @@
 import { type Env, IoError } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import type { RepositoryName } from "@sampan/oci/model";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import type { RepairSource, WantedContent } from "../../content/damage/repair-source.ts";
 import { remoteCandidate } from "../registries/repair-candidate.ts";
-import type { RepairSource, WantedContent } from "../storage/repair-source.ts";
 import { destinationOf } from "./policies/filters.core.ts";
 import { listPolicies } from "./policies/policies.store.ts";
 import type { Policy } from "./policies/policy.core.ts";

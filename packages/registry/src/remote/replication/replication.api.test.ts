@@ -3,9 +3,9 @@
 
 import assert from "node:assert/strict";
 import type { RepositoryName, Tag } from "@sampan/oci/model";
-import { createOutbox } from "../../events/outbox.ts";
-import { type Api, check, codeOf } from "../../management/testing/api-world.ts";
-import { auditEntries } from "../../management/testing/audit-entries.ts";
+import { type Api, check, codeOf } from "../../access/api/testing/api-world.ts";
+import { auditEntries } from "../../access/api/testing/audit-entries.ts";
+import { createOutbox } from "../../base/events/outbox.ts";
 import { withOther } from "../registries/testing/other-registry.ts";
 
 const policies = "/api/v2.0/replication/policies";

@@ -1,7 +1,7 @@
 import { equal, match, ok } from "node:assert/strict";
 import test from "node:test";
-import { problemsOf } from "../../management/testing/findings.ts";
-import { stuckMs } from "../../meta/health.ts";
+import { problemsOf } from "../../access/api/testing/findings.ts";
+import { stuckMs } from "../../base/meta/health.ts";
 import { askAll } from "../registries/health.job.ts";
 import { upstreamUnreachable } from "../registries/registries.health.ts";
 import { replicationFailed, replicationStuck } from "./replication.health.ts";

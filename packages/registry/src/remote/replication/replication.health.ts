@@ -3,10 +3,15 @@
 import { forEachConcurrently } from "@sampan/env/async";
 import { type HealthCheck, type Problem, shellWord } from "@sampan/env/health";
 import type { Snapshot, Store } from "@sampan/kv/txn";
-import { type CheckDeps, checkedTogetherMax, stuckMs, withoutSecrets } from "../../meta/health.ts";
-import { readReleasedMs } from "../../meta/hold.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { listValues, scanValues } from "../../meta/table-scans.ts";
+import {
+  type CheckDeps,
+  checkedTogetherMax,
+  stuckMs,
+  withoutSecrets,
+} from "../../base/meta/health.ts";
+import { readReleasedMs } from "../../base/meta/hold.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { listValues, scanValues } from "../../base/meta/table-scans.ts";
 import { skippedText } from "./executions/execution.core.ts";
 import { listExecutions, listTasks } from "./executions/executions.store.ts";
 import { whyStopped } from "./policies/filter-problems.store.ts";

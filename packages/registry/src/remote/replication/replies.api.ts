@@ -1,9 +1,8 @@
 // Converts the records and failures of replication to the responses of the management API.
 
-import { type ApiFailure, commitFailed, failed } from "../../management/failure.ts";
-import type { ApiReply } from "../../management/route.ts";
-import { isoTime, timeOrZero } from "../../management/time.ts";
-import type { CommitFailure } from "../../meta/outcome.ts";
+import { type ApiFailure, commitFailed, failed } from "../../access/api/failure.ts";
+import type { ApiReply } from "../../access/api/route.ts";
+import type { CommitFailure } from "../../base/meta/outcome.ts";
 import type {
   ApiRegistry,
   ApiReplicationDryRun,
@@ -12,7 +11,8 @@ import type {
   ApiReplicationPolicy,
   ApiReplicationStatus,
   ApiReplicationTask,
-} from "../../schema/index.ts";
+} from "../../base/schema/index.ts";
+import { isoTime, timeOrZero } from "../../base/schema/time.ts";
 import type { RemoteRegistry } from "../registries/remote-registries.store.ts";
 import type { ReplicationExecution, ReplicationTask } from "./executions/execution.core.ts";
 import { hasEvents, type Policy, type PolicyFilter } from "./policies/policy.core.ts";

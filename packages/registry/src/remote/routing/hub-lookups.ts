@@ -3,13 +3,13 @@
 import { AssertionError, type Env, errorCode } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import { parseRepositoryName, type RepositoryName } from "@sampan/oci/model";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import type { Project } from "../../base/settings/projects/projects.store.ts";
+import { dockerHub } from "../../base/settings/values/hosts.core.ts";
 import { findRepository } from "../../content/repositories/repositories.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import type { Project } from "../projects/projects.store.ts";
 import { namespaceFor } from "../proxy-cache/names.core.ts";
 import { createConnect } from "../registries/connection.ts";
 import { findRemoteRegistry } from "../registries/remote-registries.store.ts";
-import { dockerHub } from "./hosts.core.ts";
 
 /**
  * Whether the mirror would serve the name, or the cause of a failure. The cause is only an error code,

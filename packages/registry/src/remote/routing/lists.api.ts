@@ -2,13 +2,13 @@
 
 import { assert } from "@sampan/env";
 import { mediaTypes } from "@sampan/oci/model";
-import type { RepositoryRoute } from "../../distribution/context.ts";
-import { getReferrers, pageReferrersMax } from "../../distribution/endpoints/referrers.ts";
-import { getTags } from "../../distribution/endpoints/tags.ts";
-import { nextLink } from "../../distribution/links.ts";
-import { pageEntriesMax, parsePage } from "../../distribution/pages.ts";
-import { failureReply, jsonReply, type Reply } from "../../distribution/reply.ts";
-import { type Call, queryOf } from "../../distribution/request.ts";
+import type { RepositoryRoute } from "../../content/distribution/context.ts";
+import { getReferrers, pageReferrersMax } from "../../content/distribution/endpoints/referrers.ts";
+import { getTags } from "../../content/distribution/endpoints/tags.ts";
+import { nextLink } from "../../content/distribution/links.ts";
+import { pageEntriesMax, parsePage } from "../../content/distribution/pages.ts";
+import { failureReply, jsonReply, type Reply } from "../../content/distribution/reply.ts";
+import { type Call, queryOf } from "../../content/distribution/request.ts";
 
 type Entry = string | { readonly digest: string };
 

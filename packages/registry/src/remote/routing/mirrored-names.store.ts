@@ -5,17 +5,25 @@
 import { ok } from "@sampan/env";
 import type { Reader, Snapshot, Store } from "@sampan/kv/txn";
 import { parseRepositoryName, type RepositoryName } from "@sampan/oci/model";
+import { type ProjectName, parseProjectName } from "../../base/core/project-name.ts";
+import { under } from "../../base/meta/keys.ts";
+import { runTransaction } from "../../base/meta/outcome.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { scanRows } from "../../base/meta/table-scans.ts";
+import {
+  findLocalName,
+  namespaceOf,
+  sharedProject,
+} from "../../base/settings/projects/local-names.store.ts";
+import {
+  hasMirrorClients,
+  mirroredNames,
+  mirrors,
+} from "../../base/settings/projects/names.store.ts";
+import { findProject } from "../../base/settings/projects/projects.store.ts";
+import { isReadOnly } from "../../base/settings/system/configuration.store.ts";
+import { dockerHub } from "../../base/settings/values/hosts.core.ts";
 import { findRepository, listRepositoryNames } from "../../content/repositories/repositories.ts";
-import { type ProjectName, parseProjectName } from "../../core/project-name.ts";
-import { under } from "../../meta/keys.ts";
-import { runTransaction } from "../../meta/outcome.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { scanRows } from "../../meta/table-scans.ts";
-import { isReadOnly } from "../configuration/configuration.store.ts";
-import { findProject } from "../projects/projects.store.ts";
-import { dockerHub } from "./hosts.core.ts";
-import { findLocalName, namespaceOf, sharedProject } from "./local-names.store.ts";
-import { hasMirrorClients, mirroredNames, mirrors } from "./names.store.ts";
 import { isOverridden } from "./overrides.store.ts";
 import { popularNamespaces } from "./popular-namespaces.core.ts";
 import {

@@ -2,10 +2,10 @@
 
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { mirroredNames } from "../../base/settings/projects/names.store.ts";
 import { initialise } from "../../index.ts";
-import { doneMigrations } from "../../migrations/migration.store.ts";
+import { doneMigrations } from "../../operation/migrations/migration.store.ts";
 import { adminLogin } from "../proxy-cache/testing/proxy-world.ts";
-import { mirroredNames } from "./names.store.ts";
 import {
   inside,
   insideDigest,

@@ -1,7 +1,7 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { initialise } from "../../index.ts";
-import { doneMigrations } from "../../migrations/migration.store.ts";
+import { doneMigrations } from "../../operation/migrations/migration.store.ts";
 import { adminLogin, openProxyWorld } from "../proxy-cache/testing/proxy-world.ts";
 import {
   inside,

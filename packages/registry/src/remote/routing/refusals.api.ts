@@ -2,22 +2,22 @@
 
 import type { Snapshot } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import type { Identity } from "../../auth/auth.ts";
-import { administersProjects } from "../../auth/permissions/permissions.ts";
-import type { ProjectName } from "../../core/project-name.ts";
-import { failed } from "../../management/failure.ts";
-import { type ApiReply, type Context, read } from "../../management/route.ts";
-import type { ApiProjectUpdate } from "../../schema/index.ts";
+import { failed } from "../../access/api/failure.ts";
+import { type ApiReply, type Context, read } from "../../access/api/route.ts";
+import type { Identity } from "../../access/auth/auth.ts";
+import { administersProjects } from "../../access/auth/permissions/permissions.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import type { ApiProjectUpdate } from "../../base/schema/index.ts";
+import { findLocalName, sharedProject } from "../../base/settings/projects/local-names.store.ts";
+import { hasMirrorClients, mirrors } from "../../base/settings/projects/names.store.ts";
 import {
   changedMetadata,
   findProject,
   type Project,
   type Routing,
-} from "../projects/projects.store.ts";
-import { dockerHub } from "./hosts.core.ts";
-import { findLocalName, sharedProject } from "./local-names.store.ts";
+} from "../../base/settings/projects/projects.store.ts";
+import { dockerHub } from "../../base/settings/values/hosts.core.ts";
 import { whyNameIsMirrored } from "./mirrored-names.store.ts";
-import { hasMirrorClients, mirrors } from "./names.store.ts";
 import { findOverrideIn } from "./overrides.store.ts";
 import { isLocalNamespace, mayConflict } from "./sources.store.ts";
 

@@ -3,17 +3,23 @@
 import { err, ok } from "@sampan/env";
 import type { Transaction } from "@sampan/kv/txn";
 import { parseRepositoryName, type RepositoryName } from "@sampan/oci/model";
-import { actorOf } from "../../auth/auth.ts";
+import { commitFailed, failed } from "../../access/api/failure.ts";
+import { type ApiReply, type Context, read, reply, route } from "../../access/api/route.ts";
+import { actorOf } from "../../access/auth/auth.ts";
+import { parseProjectName } from "../../base/core/project-name.ts";
+import { runTransaction } from "../../base/meta/outcome.ts";
+import { findLocalName, setLocalName } from "../../base/settings/projects/local-names.store.ts";
+import {
+  heldHosts,
+  isHeldHost,
+  isReserved,
+  mirrors,
+  unreserveName,
+} from "../../base/settings/projects/names.store.ts";
+import { findProject } from "../../base/settings/projects/projects.store.ts";
+import { parseMirrorHost } from "../../base/settings/values/hosts.core.ts";
+import { noteForJournal } from "../../content/journal/notes.store.ts";
 import { findRepository, repositoriesRange } from "../../content/repositories/repositories.ts";
-import { parseProjectName } from "../../core/project-name.ts";
-import { commitFailed, failed } from "../../management/failure.ts";
-import { type ApiReply, type Context, read, reply, route } from "../../management/route.ts";
-import { runTransaction } from "../../meta/outcome.ts";
-import { noteForJournal } from "../journal/notes.store.ts";
-import { findProject } from "../projects/projects.store.ts";
-import { parseMirrorHost } from "./hosts.core.ts";
-import { findLocalName, setLocalName } from "./local-names.store.ts";
-import { heldHosts, isHeldHost, isReserved, mirrors, unreserveName } from "./names.store.ts";
 import { auditName, invalidName, type NameRequest, nameQuery } from "./overrides.api.ts";
 import { isOverridden, overrides } from "./overrides.store.ts";
 

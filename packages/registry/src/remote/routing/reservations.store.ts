@@ -1,12 +1,21 @@
 // Lists and restores the names that deletions leave behind, so that an export can carry them.
 
 import type { Snapshot, Transaction } from "@sampan/kv/txn";
-import type { ProjectName } from "../../core/project-name.ts";
-import { scanRows } from "../../meta/table-scans.ts";
-import { allProjects } from "../projects/projects.store.ts";
-import { projectIds, projectRecords } from "../projects/tables.store.ts";
-import { findLocalName, localNamesOf, setLocalName } from "./local-names.store.ts";
-import { isReserved, nameReservations, reserveMember, reserveName } from "./names.store.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { scanRows } from "../../base/meta/table-scans.ts";
+import {
+  findLocalName,
+  localNamesOf,
+  setLocalName,
+} from "../../base/settings/projects/local-names.store.ts";
+import {
+  isReserved,
+  nameReservations,
+  reserveMember,
+  reserveName,
+} from "../../base/settings/projects/names.store.ts";
+import { allProjects } from "../../base/settings/projects/projects.store.ts";
+import { projectIds, projectRecords } from "../../base/settings/projects/tables.store.ts";
 
 export const reservationKinds = ["deleted", "members", "local", "routed"] as const;
 const localKinds = { local: "ordinary", routed: "routed" } as const;

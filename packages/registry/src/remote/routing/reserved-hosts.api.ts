@@ -1,20 +1,20 @@
 // The hosts of former mirrors: /api/v2.0/reserved-hosts. release.api.ts releases them.
 
 import { err, ok } from "@sampan/env";
-import { actorOf } from "../../auth/auth.ts";
-import { commitFailed, failed } from "../../management/failure.ts";
-import { pagedReply, pageOf } from "../../management/paging.ts";
-import { type ApiReply, type Context, read, reply, route } from "../../management/route.ts";
-import { runTransaction } from "../../meta/outcome.ts";
-import { arrayOf } from "../../schema/index.ts";
-import { parseMirrorHost } from "./hosts.core.ts";
+import { commitFailed, failed } from "../../access/api/failure.ts";
+import { pagedReply, pageOf } from "../../access/api/paging.ts";
+import { type ApiReply, type Context, read, reply, route } from "../../access/api/route.ts";
+import { actorOf } from "../../access/auth/auth.ts";
+import { runTransaction } from "../../base/meta/outcome.ts";
+import { arrayOf } from "../../base/schema/index.ts";
 import {
   heldHosts,
   isHeldHost,
   listReservedHosts,
   type MirrorExists,
   mirrors,
-} from "./names.store.ts";
+} from "../../base/settings/projects/names.store.ts";
+import { parseMirrorHost } from "../../base/settings/values/hosts.core.ts";
 import { auditName, listQuery, type NameRequest, nameQuery } from "./overrides.api.ts";
 import { mirrorExists } from "./settings.api.ts";
 

@@ -2,14 +2,14 @@
 
 import { ok } from "@sampan/env";
 import { parseRepositoryName } from "@sampan/oci/model";
-import { actorOf } from "../../auth/auth.ts";
-import { parseProjectName } from "../../core/project-name.ts";
-import { commitFailed, failed } from "../../management/failure.ts";
-import { pagedReply, pageOf } from "../../management/paging.ts";
-import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
-import { read, reply, route } from "../../management/route.ts";
-import { runTransaction } from "../../meta/outcome.ts";
-import { arrayOf } from "../../schema/index.ts";
+import { commitFailed, failed } from "../../access/api/failure.ts";
+import { pagedReply, pageOf } from "../../access/api/paging.ts";
+import type { ApiReply, ApiRequest, Context } from "../../access/api/route.ts";
+import { read, reply, route } from "../../access/api/route.ts";
+import { actorOf } from "../../access/auth/auth.ts";
+import { parseProjectName } from "../../base/core/project-name.ts";
+import { runTransaction } from "../../base/meta/outcome.ts";
+import { arrayOf } from "../../base/schema/index.ts";
 import { auditName, invalidName, listQuery, nameQuery } from "./overrides.api.ts";
 import {
   addReservation,

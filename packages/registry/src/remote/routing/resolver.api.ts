@@ -5,17 +5,20 @@ import { AssertionError, type Env, errorMessage } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Snapshot } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { projectOf } from "../../core/project-name.ts";
-import type { CheckPush, Resolution, ResolveName } from "../../distribution/context.ts";
-import { createProjectCache, type ProjectCacheDeps } from "../../distribution/project-cache.ts";
-import { failureReply, tryAgainReply } from "../../distribution/reply.ts";
-import { type DistributionRequest, headerOf, queryOf } from "../../distribution/request.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import type { Project } from "../projects/projects.store.ts";
-import { dockerHub, parseMirrorHost } from "./hosts.core.ts";
+import { projectOf } from "../../base/core/project-name.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { isHeldHost } from "../../base/settings/projects/names.store.ts";
+import type { Project } from "../../base/settings/projects/projects.store.ts";
+import { dockerHub, parseMirrorHost } from "../../base/settings/values/hosts.core.ts";
+import type { CheckPush, Resolution, ResolveName } from "../../content/distribution/context.ts";
+import {
+  createProjectCache,
+  type ProjectCacheDeps,
+} from "../../content/distribution/project-cache.ts";
+import { failureReply, tryAgainReply } from "../../content/distribution/reply.ts";
+import { type DistributionRequest, headerOf, queryOf } from "../../content/distribution/request.ts";
 import { answersForHost } from "./hosts.store.ts";
 import { recordMirrored } from "./mirrored-names.store.ts";
-import { isHeldHost } from "./names.store.ts";
 import { isWithheld } from "./shared-names.ts";
 import {
   findMirrored,

@@ -3,12 +3,12 @@
 import { findingsPerCheckMax, type HealthCheck, type Problem } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { scanRows } from "../../meta/table-scans.ts";
-import { dockerHub } from "./hosts.core.ts";
-import { namespaceOf } from "./local-names.store.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { scanRows } from "../../base/meta/table-scans.ts";
+import { namespaceOf } from "../../base/settings/projects/local-names.store.ts";
+import { hubAnswers, mirrors } from "../../base/settings/projects/names.store.ts";
+import { dockerHub } from "../../base/settings/values/hosts.core.ts";
 import { findHidingProjects } from "./mirrored-names.store.ts";
-import { hubAnswers, mirrors } from "./names.store.ts";
 import { isWithheld } from "./shared-names.ts";
 
 const intervalMs = 30 * 60_000;

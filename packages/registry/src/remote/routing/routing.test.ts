@@ -2,9 +2,9 @@ import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { probeHeader } from "@sampan/oci/model";
 import { buildArtifact, content } from "@sampan/oci/testing";
-import { attachCopy } from "../lazy-pull/testing/attach-copy.ts";
+import { parseMirrorHost } from "../../base/settings/values/hosts.core.ts";
+import { attachCopy } from "../../content/lazy-pull/testing/attach-copy.ts";
 import { adminLogin } from "../proxy-cache/testing/proxy-world.ts";
-import { parseMirrorHost } from "./hosts.core.ts";
 import {
   inside,
   insideDigest,

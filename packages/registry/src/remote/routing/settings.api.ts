@@ -3,19 +3,26 @@
 import { isDeepStrictEqual } from "node:util";
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
-import type { Identity } from "../../auth/auth.ts";
-import { administersProjects, allowedRepositories } from "../../auth/permissions/permissions.ts";
-import { parseProjectName } from "../../core/project-name.ts";
-import { failed } from "../../management/failure.ts";
-import type { ApiReply } from "../../management/route.ts";
-import type { ApiProjectUpdate } from "../../schema/index.ts";
-import { policySettingRows, projectSetting } from "../../schema/project-settings.ts";
-import { noCopiesInVirtual } from "../lazy-pull/lazy-pull.core.ts";
-import { findProject, type Project, type Routing } from "../projects/projects.store.ts";
+import { failed } from "../../access/api/failure.ts";
+import type { ApiReply } from "../../access/api/route.ts";
+import type { Identity } from "../../access/auth/auth.ts";
+import {
+  administersProjects,
+  allowedRepositories,
+} from "../../access/auth/permissions/permissions.ts";
+import { parseProjectName } from "../../base/core/project-name.ts";
+import type { ApiProjectUpdate } from "../../base/schema/index.ts";
+import { policySettingRows, projectSetting } from "../../base/schema/project-settings.ts";
+import type { MirrorExists } from "../../base/settings/projects/names.store.ts";
+import {
+  findProject,
+  type Project,
+  type Routing,
+} from "../../base/settings/projects/projects.store.ts";
+import { parseMirrorHost } from "../../base/settings/values/hosts.core.ts";
+import { noCopiesInVirtual } from "../../content/lazy-pull/lazy-pull.core.ts";
 import { addressOf } from "../registries/registry-type.core.ts";
 import { findRemoteRegistry } from "../registries/remote-registries.store.ts";
-import { parseMirrorHost } from "./hosts.core.ts";
-import type { MirrorExists } from "./names.store.ts";
 import { findAnsweringMembers, hasSharedName } from "./sources.store.ts";
 
 /** Omits the members that the caller cannot pull from. */

@@ -3,10 +3,10 @@
 
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { hubAnswers } from "../../base/settings/projects/names.store.ts";
 import { initialise } from "../../index.ts";
-import { doneMigrations } from "../../migrations/migration.store.ts";
+import { doneMigrations } from "../../operation/migrations/migration.store.ts";
 import { adminLogin } from "../proxy-cache/testing/proxy-world.ts";
-import { hubAnswers } from "./names.store.ts";
 import { compareNames } from "./shared-names.ts";
 import {
   inside,

@@ -3,16 +3,14 @@
 
 import type { Reader, Snapshot } from "@sampan/kv/txn";
 import { parseRepositoryName, type RepositoryName } from "@sampan/oci/model";
-import { filteredNames, findRepository } from "../../content/repositories/repositories.ts";
-import { type ProjectName, projectOf } from "../../core/project-name.ts";
-import { allRepositories } from "../../core/repository-limit.ts";
-import { findProjectById, type Project } from "../projects/projects.store.ts";
-import { projectRecords } from "../projects/tables.store.ts";
-import { proxyNamesOf } from "../proxy-cache/names.core.ts";
-import { addressOf } from "../registries/registry-type.core.ts";
-import { findRemoteRegistry, type RemoteRegistry } from "../registries/remote-registries.store.ts";
-import { dockerHub, parseMirrorHost } from "./hosts.core.ts";
-import { findLocalName, localNames, namespaceOf, sharedProject } from "./local-names.store.ts";
+import { type ProjectName, projectOf } from "../../base/core/project-name.ts";
+import { allRepositories } from "../../base/core/repository-limit.ts";
+import {
+  findLocalName,
+  localNames,
+  namespaceOf,
+  sharedProject,
+} from "../../base/settings/projects/local-names.store.ts";
 import {
   formerMembers,
   hasMirrorClients,
@@ -20,7 +18,14 @@ import {
   mirroredNames,
   mirrors,
   nameReservations,
-} from "./names.store.ts";
+} from "../../base/settings/projects/names.store.ts";
+import { findProjectById, type Project } from "../../base/settings/projects/projects.store.ts";
+import { projectRecords } from "../../base/settings/projects/tables.store.ts";
+import { dockerHub, parseMirrorHost } from "../../base/settings/values/hosts.core.ts";
+import { filteredNames, findRepository } from "../../content/repositories/repositories.ts";
+import { proxyNamesOf } from "../proxy-cache/names.core.ts";
+import { addressOf } from "../registries/registry-type.core.ts";
+import { findRemoteRegistry, type RemoteRegistry } from "../registries/remote-registries.store.ts";
 import { isOverridden } from "./overrides.store.ts";
 
 /**

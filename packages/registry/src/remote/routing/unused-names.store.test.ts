@@ -1,9 +1,14 @@
 import { deepEqual, equal } from "node:assert/strict";
-import type { ProjectName } from "../../core/project-name.ts";
-import { type Api, check } from "../../management/testing/api-world.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { findLocalName } from "./local-names.store.ts";
-import { heldHosts, isReserved, moveMirror, reserveName } from "./names.store.ts";
+import { type Api, check } from "../../access/api/testing/api-world.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { findLocalName } from "../../base/settings/projects/local-names.store.ts";
+import {
+  heldHosts,
+  isReserved,
+  moveMirror,
+  reserveName,
+} from "../../base/settings/projects/names.store.ts";
 import { sweepUnusedNames } from "./unused-names.store.ts";
 
 const kept = [true, true, "ordinary"];

@@ -1,10 +1,9 @@
 // The status of the advisory feed, and updates on request. They need the permissions of scan-all,
 // which also changes the reports of all projects.
 
-import { failed } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
-import { read, reply, route } from "../../management/route.ts";
-import { isoTime } from "../../management/time.ts";
+import { failed } from "../../access/api/failure.ts";
+import type { ApiReply, ApiRequest, Context } from "../../access/api/route.ts";
+import { read, reply, route } from "../../access/api/route.ts";
 import {
   type ApiAdvisoryEcosystem,
   type ApiAdvisoryStatus,
@@ -13,7 +12,8 @@ import {
   advisoryStatusSchema,
   advisoryUpdateQueuedSchema,
   advisoryUpdateSchema,
-} from "../../schema/advisory.ts";
+} from "../../base/schema/advisory.ts";
+import { isoTime } from "../../base/schema/time.ts";
 import { type Advisories, feedOffReason } from "./advisories.job.ts";
 import { readFeedRevision, readStaleDates } from "./advisories.store.ts";
 import { dataTimesOf } from "./age.core.ts";

@@ -10,12 +10,12 @@ import { type Env, IoError, ok as success } from "@sampan/env";
 import { Mutex } from "@sampan/env/async";
 import type { Snapshot, Store } from "@sampan/kv/txn";
 import { osvRecord, type TestRecord, writeFeed, zipOf } from "@sampan/scanner/testing";
-import { withAuth } from "../../auth/testing/auth-world.ts";
-import { runLoops } from "../../meta/loop-runner.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { json } from "../../meta/table.ts";
-import { listIds } from "../../meta/table-scans.ts";
-import { damageAndRepair } from "../storage/testing/repairing.ts";
+import { withAuth } from "../../access/auth/testing/auth-world.ts";
+import { runLoops } from "../../base/meta/loop-runner.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { json } from "../../base/meta/table.ts";
+import { listIds } from "../../base/meta/table-scans.ts";
+import { damageAndRepair } from "../../content/damage/testing/repairing.ts";
 import { type Advisories, type AdvisoryOptions, createAdvisories } from "./advisories.job.ts";
 import {
   readAdvisories,

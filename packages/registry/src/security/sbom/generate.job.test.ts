@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
-import { createMemoryBlobs } from "../../blobs/memory.ts";
+import { createMemoryBlobs } from "../../base/blobs/memory.ts";
+import { JobLog } from "../../base/jobs/job-log.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { by } from "../../base/meta/testing/deletion-world.ts";
+import { repository, value } from "../../base/meta/testing/meta-world.ts";
+import { sbomRecords } from "../../content/assessments/sbom-records.store.ts";
+import { worldTest } from "../../content/distribution/testing/registry-world.ts";
 import { findRepository } from "../../content/repositories/repositories.ts";
+import { condemnRepository } from "../../content/repositories/repository-deletion.store.ts";
 import { finishDeletion } from "../../content/repositories/repository-removal.ts";
-import { worldTest } from "../../distribution/testing/registry-world.ts";
-import { JobLog } from "../../jobs/job-log.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { by } from "../../meta/testing/deletion-world.ts";
-import { repository, value } from "../../meta/testing/meta-world.ts";
-import { condemnRepository } from "../projects/repository-deletion.store.ts";
 import { createSbomJob } from "./generate.job.ts";
-import { sbomRecords } from "./sbom-records.store.ts";
 
 worldTest("an SBOM does not recreate a repository that is being deleted", {}, async (w) => {
   const { env, store } = w;

@@ -5,6 +5,11 @@
 import { type Env, errorMessage, IoError, ok } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
+import type { JobContext, JobKind } from "../../base/jobs/job-kind.ts";
+import { runTransaction } from "../../base/meta/outcome.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { deleteArtifact } from "../../content/artifacts/deletion/artifact-removal.store.ts";
+import { sbomRecords } from "../../content/assessments/sbom-records.store.ts";
 import {
   type Documents,
   type ImageRecord,
@@ -14,17 +19,12 @@ import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { statManifest } from "../../content/manifests/manifests.ts";
 import { listReferrers } from "../../content/manifests/referrers.ts";
 import { isBeingDeleted } from "../../content/repositories/repository-removal.ts";
-import type { JobContext, JobKind } from "../../jobs/job-kind.ts";
-import { runTransaction } from "../../meta/outcome.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { deleteArtifact } from "../artifacts/deletion/artifact-removal.store.ts";
 import { isInProgress } from "../scanning/scan.core.ts";
 import type { Scans } from "../scanning/scan-services.ts";
 import { emitScanFinished } from "../scanning/scans/finished-event.store.ts";
 import { buildAccessory, sbomCreator } from "./accessory.ts";
 import { type AccessoryDeps, pushSbom, sbomActor } from "./accessory-push.ts";
 import { sbomJobName } from "./sbom.core.ts";
-import { sbomRecords } from "./sbom-records.store.ts";
 
 export interface GenerateDeps extends AccessoryDeps {
   readonly scans: Pick<Scans, "inventory">;

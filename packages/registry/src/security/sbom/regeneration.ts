@@ -4,18 +4,18 @@
 import type { Env } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
 import { computeDigest } from "@sampan/oci/model";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { sbomRecords } from "../../content/assessments/sbom-records.store.ts";
+import { listReferringManifests } from "../../content/damage/references.store.ts";
+import type { RepairSource } from "../../content/damage/repair-source.ts";
 import { manifestOutlines } from "../../content/manifests/content-records.ts";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { referrerRecords } from "../../content/manifests/manifest-records.ts";
 import { statManifest } from "../../content/manifests/manifests.ts";
 import { listReferrers } from "../../content/manifests/referrers.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { listReferringManifests } from "../storage/repair/references.store.ts";
-import type { RepairSource } from "../storage/repair-source.ts";
 import { buildAccessory } from "./accessory.ts";
 import { sbomActor } from "./accessory-push.ts";
 import type { GenerateDeps } from "./generate.job.ts";
-import { sbomRecords } from "./sbom-records.store.ts";
 import { createSbomScans, type SbomRequestDeps } from "./sbom-requests.ts";
 
 export function createRegeneration(env: Env, deps: GenerateDeps & SbomRequestDeps): RepairSource {

@@ -2,6 +2,8 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
+import { jobTasks } from "../../base/jobs/records.store.ts";
+import { sbomRecords } from "../../content/assessments/sbom-records.store.ts";
 import type {
   Generation,
   ImageRecord,
@@ -9,10 +11,8 @@ import type {
 } from "../../content/assessments/sbom-types.core.ts";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { manifestLinks } from "../../content/manifests/manifest-records.ts";
-import { jobTasks } from "../../jobs/records.store.ts";
 import { isInProgress } from "../scanning/scan.core.ts";
 import { combine } from "./sbom.core.ts";
-import { sbomRecords } from "./sbom-records.store.ts";
 
 /** Returns the current records of an image, or of the images of an index. */
 export async function findImageRecords(

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import { createNodeEnv } from "@sampan/env/node";
 import { createSimulatedWorld } from "@sampan/env/simulated";
-import { reportMediaTypes } from "../../schema/index.ts";
+import { reportMediaTypes } from "../../base/schema/index.ts";
 import { AdapterClient, withDeadline } from "./adapter-client.ts";
 import { type AdapterAnswer, startAdapter } from "./testing/adapter-server.ts";
 

@@ -9,10 +9,10 @@ import { openTestStore } from "@sampan/kv/client/testing";
 import { createMemoryEngine } from "@sampan/kv/engine/memory";
 import { mediaTypes } from "@sampan/oci/model";
 import { buildImage, content } from "@sampan/oci/testing";
-import { createMemoryBlobs } from "../../blobs/memory.ts";
+import { createMemoryBlobs } from "../../base/blobs/memory.ts";
+import { type ApiReport, type ApiScanSummary, reportMediaTypes } from "../../base/schema/index.ts";
 import { createHttpServer, initialise } from "../../index.ts";
 import { createRegistry } from "../../registry.ts";
-import { type ApiReport, type ApiScanSummary, reportMediaTypes } from "../../schema/index.ts";
 import { reportBytesMax } from "./adapter-client.ts";
 import { adapterMetadata, notReady, startAdapter } from "./testing/adapter-server.ts";
 

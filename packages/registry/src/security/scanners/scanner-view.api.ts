@@ -4,18 +4,22 @@ import { err, ok, type Result } from "@sampan/env";
 import { mediaTypes } from "@sampan/oci/model";
 import { ScanError } from "@sampan/scanner/model";
 import type { XStatic } from "typebox/schema";
-import { commitFailed, failed } from "../../management/failure.ts";
+import { commitFailed, failed } from "../../access/api/failure.ts";
 import {
   comparatorOf,
   containsIgnoringCase,
   matches,
   parseFilter,
-} from "../../management/filter.ts";
-import { pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
-import type { ApiReply, ApiRequest, Context, ListReply } from "../../management/route.ts";
-import { read, reply } from "../../management/route.ts";
-import { isoTime } from "../../management/time.ts";
-import { type ApiScanner, type ApiScannerMetadata, reportMediaTypes } from "../../schema/index.ts";
+} from "../../access/api/filter.ts";
+import { pagedReply, pageOf, pageQuery } from "../../access/api/paging.ts";
+import type { ApiReply, ApiRequest, Context, ListReply } from "../../access/api/route.ts";
+import { read, reply } from "../../access/api/route.ts";
+import {
+  type ApiScanner,
+  type ApiScannerMetadata,
+  reportMediaTypes,
+} from "../../base/schema/index.ts";
+import { isoTime } from "../../base/schema/time.ts";
 import { AdapterClient } from "./adapter-client.ts";
 import { openTarget, unreadableCredential } from "./external-scanner.ts";
 import { type AdapterTarget, builtIn, isBuiltIn, type Registration } from "./registration.core.ts";

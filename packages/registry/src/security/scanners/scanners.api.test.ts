@@ -2,10 +2,10 @@
 
 import assert from "node:assert/strict";
 import test from "node:test";
-import { type Api, check, codeOf } from "../../management/testing/api-world.ts";
-import { findingsOf } from "../../management/testing/findings.ts";
-import { under } from "../../meta/keys.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import { type Api, check, codeOf } from "../../access/api/testing/api-world.ts";
+import { findingsOf } from "../../access/api/testing/findings.ts";
+import { under } from "../../base/meta/keys.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
 import { builtIn } from "./registration.core.ts";
 import { registrations } from "./registrations.store.ts";
 import { adapterMetadata, startAdapter, type TestAdapter } from "./testing/adapter-server.ts";

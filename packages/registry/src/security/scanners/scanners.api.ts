@@ -3,11 +3,13 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { XStatic } from "typebox/schema";
-import { actorOf } from "../../auth/auth.ts";
-import { commitFailed, failed, unauthorized } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Audit, Context } from "../../management/route.ts";
-import { projectIn, projectParams, read, reply, route } from "../../management/route.ts";
-import type { ApiScanner, ApiScannerRequest } from "../../schema/index.ts";
+import { commitFailed, failed, unauthorized } from "../../access/api/failure.ts";
+import type { ApiReply, ApiRequest, Audit, Context } from "../../access/api/route.ts";
+import { projectIn, projectParams, read, reply, route } from "../../access/api/route.ts";
+import { actorOf } from "../../access/auth/auth.ts";
+import { sealSecret } from "../../access/keys/sealed-secrets.ts";
+import { findReservedId } from "../../base/meta/imported-ids.store.ts";
+import type { ApiScanner, ApiScannerRequest } from "../../base/schema/index.ts";
 import {
   arrayOf,
   projectScannerSchema,
@@ -15,12 +17,10 @@ import {
   scannerMetadataSchema,
   scannerRequestSchema,
   scannerSchema,
-} from "../../schema/index.ts";
-import { isEnforced } from "../../schema/system-policy.ts";
-import { findReservedId } from "../imported-ids/ids.store.ts";
-import { sealSecret } from "../keys/sealed-secrets.ts";
-import { minimumsHint } from "../system-policy/minimums.ts";
-import { readMinimums } from "../system-policy/policy.store.ts";
+} from "../../base/schema/index.ts";
+import { isEnforced } from "../../base/schema/system-policy.ts";
+import { minimumsHint } from "../../base/settings/policies/minimums.ts";
+import { readMinimums } from "../../base/settings/policies/policy.store.ts";
 import { openTarget } from "./external-scanner.ts";
 import {
   type AdapterTarget,

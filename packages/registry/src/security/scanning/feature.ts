@@ -2,12 +2,12 @@
 
 import { type Env, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { BlobStore } from "../../blobs/blobs.ts";
-import type { Feature } from "../../management/feature.ts";
-import { withDeps } from "../../management/route.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import type { Feature } from "../../access/api/feature.ts";
+import { withDeps } from "../../access/api/route.ts";
+import type { BlobStore } from "../../base/blobs/blobs.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { createArtifactContent } from "../../content/artifacts/artifact-content.ts";
 import type { Advisories } from "../advisories/advisories.job.ts";
-import { createArtifactContent } from "../artifacts/artifact-content.ts";
 import { createInventories } from "./matching/inventories.ts";
 import { createMatcher } from "./matching/matcher.ts";
 import { createRematchLoop } from "./matching/rematch.job.ts";

@@ -6,6 +6,10 @@ import type { Reader, Store } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import type { Coverage } from "@sampan/scanner/coverage";
 import type { Inventory } from "@sampan/scanner/model";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import type { JobContext } from "../../base/jobs/job-kind.ts";
+import type { Trigger } from "../../base/jobs/records.store.ts";
+import type { CommitFailure } from "../../base/meta/outcome.ts";
 import type {
   ReportedFinding,
   Scan,
@@ -13,10 +17,6 @@ import type {
   ScanResult,
 } from "../../content/assessments/scan-types.core.ts";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
-import type { ProjectName } from "../../core/project-name.ts";
-import type { JobContext } from "../../jobs/job-kind.ts";
-import type { Trigger } from "../../jobs/records.store.ts";
-import type { CommitFailure } from "../../meta/outcome.ts";
 
 export interface Report extends Coverage {
   /** In no particular order. The objects are shared with a cache. */

@@ -1,12 +1,12 @@
 // Lists the images that have one vulnerability, in the projects whose reports the caller may read.
 
 import type { XStatic } from "typebox/schema";
+import type { ApiRequest, Context, ListReply } from "../../access/api/route.ts";
+import { read, route } from "../../access/api/route.ts";
+import { arrayOf } from "../../base/schema/api.ts";
+import type { ApiVulnerabilityItem } from "../../base/schema/index.ts";
+import { vulnerabilityItemSchema } from "../../base/schema/security-hub.ts";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
-import type { ApiRequest, Context, ListReply } from "../../management/route.ts";
-import { read, route } from "../../management/route.ts";
-import { arrayOf } from "../../schema/api.ts";
-import type { ApiVulnerabilityItem } from "../../schema/index.ts";
-import { vulnerabilityItemSchema } from "../../schema/security-hub.ts";
 import {
   nextPageHeaders,
   pagedSearchParameters,

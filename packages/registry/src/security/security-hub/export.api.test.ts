@@ -3,12 +3,12 @@
 import assert from "node:assert/strict";
 import { setImmediate } from "node:timers/promises";
 import type { Store } from "@sampan/kv/txn";
-import { JobLog } from "../../jobs/job-log.ts";
-import { type Api, admin, check, codeOf } from "../../management/testing/api-world.ts";
-import { featurePrefix, under } from "../../meta/keys.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { scanExportDataType } from "../../schema/index.ts";
-import { createScanning } from "../scanning/index.ts";
+import { type Api, admin, check, codeOf } from "../../access/api/testing/api-world.ts";
+import { JobLog } from "../../base/jobs/job-log.ts";
+import { featurePrefix, under } from "../../base/meta/keys.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { scanExportDataType } from "../../base/schema/index.ts";
+import { createScanning } from "../scanning/feature.ts";
 import { createExportJob, deleteExpiredExports } from "./export.job.ts";
 import { exportLifetimeMs } from "./export-files.store.ts";
 import { finding, pushScanned } from "./testing/scanned.ts";

@@ -5,24 +5,22 @@ import { Readable } from "node:stream";
 import { assert, err, ok, type Result } from "@sampan/env";
 import type { Reader, Snapshot } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
-import type { Identity } from "../../auth/auth.ts";
-import { subjectIn } from "../../auth/permissions/permissions.ts";
-import { findRuleProblem } from "../../content/tags/rule-matches.ts";
-import { patternProblem } from "../../core/pattern-check.ts";
-import { repositoriesFor } from "../../core/rbac.ts";
-import { coversLimit, limitOf } from "../../core/repository-limit.ts";
-import { emitJobEvent } from "../../events/actor.ts";
-import { addExecution, lineUpForJobNumbers, listExecutions } from "../../jobs/executions.ts";
-import { isFinal } from "../../jobs/jobs.core.ts";
-import type { Vendor } from "../../jobs/records.store.ts";
-import { type Execution, jobExecutions } from "../../jobs/records.store.ts";
-import { authorize } from "../../management/authorization.ts";
-import { commitFailed, failed } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
-import { read, reply, route } from "../../management/route.ts";
-import { isoTime } from "../../management/time.ts";
-import { runTransaction } from "../../meta/outcome.ts";
-import { pathParams } from "../../schema/api.ts";
+import { authorize } from "../../access/api/authorization.ts";
+import { commitFailed, failed } from "../../access/api/failure.ts";
+import type { ApiReply, ApiRequest, Context } from "../../access/api/route.ts";
+import { read, reply, route } from "../../access/api/route.ts";
+import type { Identity } from "../../access/auth/auth.ts";
+import { subjectIn } from "../../access/auth/permissions/permissions.ts";
+import { patternProblem } from "../../base/core/pattern-check.ts";
+import { repositoriesFor } from "../../base/core/rbac.ts";
+import { coversLimit, limitOf } from "../../base/core/repository-limit.ts";
+import { emitJobEvent } from "../../base/events/actor.ts";
+import { addExecution, lineUpForJobNumbers, listExecutions } from "../../base/jobs/executions.ts";
+import { isFinal } from "../../base/jobs/jobs.core.ts";
+import type { Vendor } from "../../base/jobs/records.store.ts";
+import { type Execution, jobExecutions } from "../../base/jobs/records.store.ts";
+import { runTransaction } from "../../base/meta/outcome.ts";
+import { pathParams } from "../../base/schema/api.ts";
 import {
   type ApiScanExport,
   scanExportDataType,
@@ -30,8 +28,10 @@ import {
   scanExportListSchema,
   scanExportRequestSchema,
   scanExportSchema,
-} from "../../schema/security-hub.ts";
-import { findProjectById } from "../projects/projects.store.ts";
+} from "../../base/schema/security-hub.ts";
+import { isoTime } from "../../base/schema/time.ts";
+import { findProjectById } from "../../base/settings/projects/projects.store.ts";
+import { findRuleProblem } from "../../content/tags/rule-matches.ts";
 import { type ExportParameters, type ExportResult, scanDataExport } from "./export.job.ts";
 import { exportRecords, isExpired, readChunks } from "./export-files.store.ts";
 import { exportPattern } from "./export-filter.core.ts";

@@ -3,10 +3,10 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
+import { labelsOfArtifacts } from "../../content/labels/artifact-labels.store.ts";
 import { listParents } from "../../content/manifests/artifact-visibility.ts";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { listTagsOf } from "../../content/tags/tags.ts";
-import { labelsOfArtifacts } from "../labels/artifact-labels.store.ts";
 
 const parentsMax = 100;
 const tagsMax = 10_000;

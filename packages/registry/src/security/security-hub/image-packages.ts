@@ -4,15 +4,15 @@
 import type { Reader } from "@sampan/kv/txn";
 import { mediaTypes } from "@sampan/oci/model";
 import { type InstalledPackage, ScanError } from "@sampan/scanner/model";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { inProject } from "../../base/meta/keys.ts";
+import { layerLists } from "../../content/assessments/scan-records.store.ts";
 import { isGenerated } from "../../content/manifests/lazy-copies.ts";
 import {
   describedManifests,
   type ManifestOf,
   manifestLinks,
 } from "../../content/manifests/manifest-records.ts";
-import type { ProjectName } from "../../core/project-name.ts";
-import { inProject } from "../../meta/keys.ts";
-import { layerLists } from "../scanning/records/scan-records.store.ts";
 import type { ScanSource } from "./scanned-images.ts";
 
 export type ImagePackages =

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { debianLayer, filesLayer } from "@sampan/scanner/testing";
-import { type Answer, check, codeOf } from "../../management/testing/api-world.ts";
-import { pushContent } from "../../management/testing/content.ts";
+import { type Answer, check, codeOf } from "../../access/api/testing/api-world.ts";
+import { pushContent } from "../../access/api/testing/content.ts";
 import { check as checkScans } from "../scanning/testing/scan-world.ts";
 import { pushScanned } from "./testing/scanned.ts";
 

@@ -6,16 +6,16 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import { parseDigest, parseRepositoryName } from "@sampan/oci/model";
-import type { Identity } from "../../auth/auth.ts";
+import { authorize } from "../../access/api/authorization.ts";
+import { failed } from "../../access/api/failure.ts";
+import { type ApiReply, type Context, read } from "../../access/api/route.ts";
+import type { Identity } from "../../access/auth/auth.ts";
 import {
   type ReachableProject,
   reachableProjects,
-} from "../../auth/permissions/visible-projects.ts";
+} from "../../access/auth/permissions/visible-projects.ts";
+import { projectOf } from "../../base/core/project-name.ts";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
-import { projectOf } from "../../core/project-name.ts";
-import { authorize } from "../../management/authorization.ts";
-import { failed } from "../../management/failure.ts";
-import { type ApiReply, type Context, read } from "../../management/route.ts";
 
 export const pagedSearchParameters = {
   /** The name of the only project to search. */

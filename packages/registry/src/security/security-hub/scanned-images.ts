@@ -3,10 +3,10 @@
 
 import { setImmediate } from "node:timers/promises";
 import type { Store } from "@sampan/kv/txn";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
 import type { ReportedFinding } from "../../content/assessments/scan-types.core.ts";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
-import type { ProjectName } from "../../core/project-name.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
 import type { Reports, ScannedImage } from "../scanning/scan-services.ts";
 
 export interface ScanSource {

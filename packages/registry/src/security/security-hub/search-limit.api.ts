@@ -2,8 +2,8 @@
 
 import type { Env } from "@sampan/env";
 import { Semaphore } from "@sampan/env/async";
-import { failed } from "../../management/failure.ts";
-import type { ApiReply } from "../../management/route.ts";
+import { failed } from "../../access/api/failure.ts";
+import type { ApiReply } from "../../access/api/route.ts";
 
 const runningMax = 2;
 const waitingMax = 32;

@@ -1,7 +1,7 @@
 // The security summary, the vulnerability search and the list of affected images, over HTTP.
 
 import assert from "node:assert/strict";
-import { type Answer, type Api, check, codeOf } from "../../management/testing/api-world.ts";
+import { type Answer, type Api, check, codeOf } from "../../access/api/testing/api-world.ts";
 import { finding, pushScanned } from "./testing/scanned.ts";
 
 const base = "/api/v2.0/security";

@@ -1,22 +1,22 @@
 // Harbor's security summary and vulnerability search, which cover all projects.
 
 import type { XStatic } from "typebox/schema";
-import { countGenerated } from "../../content/manifests/lazy-copies.ts";
-import { manifestLinks } from "../../content/manifests/manifest-records.ts";
-import { projectOf } from "../../core/project-name.ts";
-import { failed } from "../../management/failure.ts";
-import { pagedReply, pageQuery } from "../../management/paging.ts";
-import type { ApiReply, ApiRequest, Context, ListReply } from "../../management/route.ts";
-import { read, reply, route } from "../../management/route.ts";
-import { sortedPage } from "../../management/sorted-page.ts";
-import { arrayOf } from "../../schema/api.ts";
-import type { ApiVulnerabilityItem } from "../../schema/index.ts";
+import { failed } from "../../access/api/failure.ts";
+import { pagedReply, pageQuery } from "../../access/api/paging.ts";
+import type { ApiReply, ApiRequest, Context, ListReply } from "../../access/api/route.ts";
+import { read, reply, route } from "../../access/api/route.ts";
+import { sortedPage } from "../../access/api/sorted-page.ts";
+import { projectOf } from "../../base/core/project-name.ts";
+import { arrayOf } from "../../base/schema/api.ts";
+import type { ApiVulnerabilityItem } from "../../base/schema/index.ts";
 import {
   type ApiSecuritySummary,
   securitySummarySchema,
   vulnerabilityItemSchema,
-} from "../../schema/security-hub.ts";
-import { findProject } from "../projects/projects.store.ts";
+} from "../../base/schema/security-hub.ts";
+import { findProject } from "../../base/settings/projects/projects.store.ts";
+import { countGenerated } from "../../content/manifests/lazy-copies.ts";
+import { manifestLinks } from "../../content/manifests/manifest-records.ts";
 import type { ScannedImage } from "../scanning/scan-services.ts";
 import type { ScanSource } from "./scanned-images.ts";
 import { type Match, searchFindings } from "./search.ts";

@@ -8,6 +8,8 @@ import type { Reader } from "@sampan/kv/txn";
 import type { Descriptor, ImageManifest, Manifest } from "@sampan/oci/model";
 import type { Verdict } from "@sampan/trust/model";
 import { isBundleType, signatureFormatOf, verifySignatureManifest } from "@sampan/trust/verify";
+import { cacheLimit } from "../../base/meta/cache-limit.ts";
+import type { ArtifactContent } from "../../content/artifacts/artifact-content.store.ts";
 import {
   type Attachment,
   type CheckedSignature,
@@ -15,8 +17,6 @@ import {
 } from "../../content/assessments/verdict-types.core.ts";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { findListedManifest } from "../../content/manifests/manifests.ts";
-import { cacheLimit } from "../../meta/cache-limit.ts";
-import type { ArtifactContent } from "../artifacts/artifact-content.store.ts";
 import { clip } from "../vulnerability-policy/policy.core.ts";
 import type { EffectiveSigners } from "./signers.store.ts";
 import { isFresh, rejectionMs, selectSignatures } from "./verdict.core.ts";

@@ -8,12 +8,12 @@ import { buildImage, buildIndex, buildModel, content, descriptorOf } from "@samp
 import { npmLayer } from "@sampan/scanner/testing";
 import type { TestKey, TestSignature, TestSignatureOptions } from "@sampan/trust/testing";
 import { buildCosignSignature, buildNotationSignature, createTestKey } from "@sampan/trust/testing";
-import { revalidateMs } from "../../auth/verification/credential-cache.ts";
+import { revalidateMs } from "../../access/auth/verification/credential-cache.ts";
+import { runTransaction } from "../../base/meta/outcome.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
 import { storedVerdicts } from "../../content/assessments/verdict-records.store.ts";
-import { runTransaction } from "../../meta/outcome.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import { damageAndRepair } from "../../content/damage/testing/repairing.ts";
 import { waitFor } from "../scanning/testing/scan-world.ts";
-import { damageAndRepair } from "../storage/testing/repairing.ts";
 import { type GateWorld, gateTest } from "../vulnerability-policy/testing/gate-world.ts";
 import { readSignersRevision, signerLists } from "./signers.store.ts";
 import { putVerdict } from "./verdicts.store.ts";

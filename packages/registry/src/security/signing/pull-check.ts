@@ -6,21 +6,21 @@ import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import type { SignatureFormat } from "@sampan/trust/model";
-import type { Pull, PullCheck } from "../../auth/permissions/pull-check.ts";
-import type { BlobStore } from "../../blobs/blobs.ts";
+import type { BlobStore } from "../../base/blobs/blobs.ts";
+import { selects } from "../../base/core/doublestar.ts";
+import { isModelPart } from "../../base/core/model-format.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { projectSetting } from "../../base/schema/project-settings.ts";
+import type { Project } from "../../base/settings/projects/projects.store.ts";
+import { createArtifactContent } from "../../content/artifacts/artifact-content.ts";
 import { storedVerdicts } from "../../content/assessments/verdict-records.store.ts";
 import type {
   CheckedSignature,
   ImageVerdict,
 } from "../../content/assessments/verdict-types.core.ts";
+import type { Pull, PullCheck } from "../../content/distribution/pull-check.ts";
 import { type ManifestOf, manifestLinks } from "../../content/manifests/manifest-records.ts";
 import { findListedManifest } from "../../content/manifests/manifests.ts";
-import { selects } from "../../core/doublestar.ts";
-import { isModelPart } from "../../core/model-format.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { projectSetting } from "../../schema/project-settings.ts";
-import { createArtifactContent } from "../artifacts/artifact-content.ts";
-import type { Project } from "../projects/projects.store.ts";
 import { indexesOf } from "../vulnerability-policy/exemptions.ts";
 import { type EffectiveSigners, readEffectiveSigners } from "./signers.store.ts";
 import { explainDenial, isAccepted } from "./verdict.core.ts";

@@ -2,8 +2,8 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import { type Signer, TrustError } from "@sampan/trust/model";
-import { wildcardProblem } from "../../core/pattern-check.ts";
-import type { ApiSignerRequest } from "../../schema/index.ts";
+import { wildcardProblem } from "../../base/core/pattern-check.ts";
+import type { ApiSignerRequest } from "../../base/schema/index.ts";
 
 type Field = Exclude<keyof ApiSignerRequest, "name" | "type">;
 

@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import { generateKeyPairSync } from "node:crypto";
 import { rootCertificates } from "node:tls";
-import { createSequencer } from "../../events/sequencer.ts";
-import { type Api, check, codeOf } from "../../management/testing/api-world.ts";
-import { runLoops } from "../../meta/loop-runner.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import { type Api, check, codeOf } from "../../access/api/testing/api-world.ts";
+import { createSequencer } from "../../base/events/sequencer.ts";
+import { runLoops } from "../../base/meta/loop-runner.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
 import { listSigners, readEffectiveSigners, signersMax } from "./signers.store.ts";
 
 const library = "/api/v2.0/projects/library/signers";

@@ -5,23 +5,23 @@
 
 import { createPublicKey, hash } from "node:crypto";
 import type { XStatic } from "typebox/schema";
-import { actorOf } from "../../auth/auth.ts";
-import { viaRoute } from "../../management/audit-state.ts";
-import { commitFailed, failed } from "../../management/failure.ts";
-import { type PageQuery, pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
-import type { ApiReply, ApiRequest, Audit, Context, ListReply } from "../../management/route.ts";
-import { projectIn, projectParams, read, reply, route } from "../../management/route.ts";
-import { isoTime } from "../../management/time.ts";
-import type { CommitFailure } from "../../meta/outcome.ts";
-import { pathParams } from "../../schema/api.ts";
-import type { ApiSigner, ApiSignerRequest, ApiWithdrawnTrust } from "../../schema/index.ts";
+import { viaRoute } from "../../access/api/audit-state.ts";
+import { commitFailed, failed } from "../../access/api/failure.ts";
+import { type PageQuery, pagedReply, pageOf, pageQuery } from "../../access/api/paging.ts";
+import type { ApiReply, ApiRequest, Audit, Context, ListReply } from "../../access/api/route.ts";
+import { projectIn, projectParams, read, reply, route } from "../../access/api/route.ts";
+import { actorOf } from "../../access/auth/auth.ts";
+import type { CommitFailure } from "../../base/meta/outcome.ts";
+import { pathParams } from "../../base/schema/api.ts";
+import type { ApiSigner, ApiSignerRequest, ApiWithdrawnTrust } from "../../base/schema/index.ts";
 import {
   arrayOf,
   signerRequestSchema,
   signerSchema,
   withdrawnTrustSchema,
-} from "../../schema/index.ts";
-import { minimumsHint } from "../system-policy/minimums.ts";
+} from "../../base/schema/index.ts";
+import { isoTime } from "../../base/schema/time.ts";
+import { minimumsHint } from "../../base/settings/policies/minimums.ts";
 import type { SignerChange, SignerFailure, SignerRecord } from "./signers.store.ts";
 import {
   addSigner,

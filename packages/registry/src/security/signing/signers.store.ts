@@ -11,15 +11,15 @@ import { isDeepStrictEqual } from "node:util";
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { SignatureFormat, Signer } from "@sampan/trust/model";
-import type { ProjectName } from "../../core/project-name.ts";
-import { createOutbox } from "../../events/outbox.ts";
-import { u32 } from "../../meta/key-formats.ts";
-import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { oneSnapshot } from "../../meta/snapshot.ts";
-import { json, table } from "../../meta/table.ts";
-import { isEnforced } from "../../schema/system-policy.ts";
-import { projectIds } from "../projects/tables.store.ts";
-import { readMinimums } from "../system-policy/policy.store.ts";
+import type { ProjectName } from "../../base/core/project-name.ts";
+import { createOutbox } from "../../base/events/outbox.ts";
+import { u32 } from "../../base/meta/key-formats.ts";
+import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
+import { oneSnapshot } from "../../base/meta/snapshot.ts";
+import { json, table } from "../../base/meta/table.ts";
+import { isEnforced } from "../../base/schema/system-policy.ts";
+import { readMinimums } from "../../base/settings/policies/policy.store.ts";
+import { projectIds } from "../../base/settings/projects/tables.store.ts";
 
 const systemScope = 0;
 

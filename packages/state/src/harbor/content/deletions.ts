@@ -1,6 +1,6 @@
 // Follows Harbor's deletions of what an earlier import copied. A list that lacks an object is never
 // enough: Harbor must also answer a request for the object itself with its own "not found". Sampan decides
-// what it may delete (features/imported-content/deletions.store.ts), and puts that into the recycle bin.
+// what it may delete (projects/imports/deletions.store.ts), and puts that into the recycle bin.
 
 import type { RepositoryName } from "@sampan/oci/model";
 import type { ApiImportedDeletion, ApiImportedDeletionRequest } from "@sampan/registry/schema";

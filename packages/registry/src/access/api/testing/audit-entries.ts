@@ -1,10 +1,10 @@
 // Reads the audit log in tests, after the sequencer has moved every pending event into it.
 
 import { equal, ok } from "node:assert/strict";
-import { createSequencer } from "../../events/sequencer.ts";
-import { outboxRows } from "../../events/tables.ts";
-import { runLoops } from "../../meta/loop-runner.ts";
-import type { ApiEvent } from "../../schema/index.ts";
+import { createSequencer } from "../../../base/events/sequencer.ts";
+import { outboxRows } from "../../../base/events/tables.ts";
+import { runLoops } from "../../../base/meta/loop-runner.ts";
+import type { ApiEvent } from "../../../base/schema/index.ts";
 import type { Api } from "./api-world.ts";
 
 /** The sequencer retries a failure for ever, so without this a broken test would hang. */

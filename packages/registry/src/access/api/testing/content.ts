@@ -2,9 +2,9 @@
 
 import { computeDigest, type Digest, mediaTypes, parseManifest } from "@sampan/oci/model";
 import type { TestModel } from "@sampan/oci/testing";
-import { commitBlob } from "../../content/blobs/blob-links.ts";
-import { putManifest } from "../../content/manifests/manifest-push.ts";
-import { isStored, nowMs, repository, tag, value } from "../../meta/testing/meta-world.ts";
+import { isStored, nowMs, repository, tag, value } from "../../../base/meta/testing/meta-world.ts";
+import { commitBlob } from "../../../content/blobs/blob-links.ts";
+import { putManifest } from "../../../content/manifests/manifest-push.ts";
 import type { Api } from "./api-world.ts";
 
 export interface Content {

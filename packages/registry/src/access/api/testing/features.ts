@@ -3,14 +3,14 @@
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import { computeDigest, type Digest, type DigestAlgorithm } from "@sampan/oci/model";
-import type { BlobBody, BlobStore } from "../../blobs/blobs.ts";
-import { readBlobBody } from "../../blobs/whole-body.ts";
-import { createDistributionServices } from "../../distribution/create.ts";
-import { createSecurityArea } from "../../features/areas/security.ts";
-import { createBackupFeature } from "../../features/backup/index.ts";
-import { createConnect } from "../../features/registries/connection.ts";
-import { LoopRunner } from "../../meta/loop-runner.ts";
-import { createFeatures } from "../../registry.ts";
+import type { BlobBody, BlobStore } from "../../../base/blobs/blobs.ts";
+import { readBlobBody } from "../../../base/blobs/whole-body.ts";
+import { LoopRunner } from "../../../base/meta/loop-runner.ts";
+import { createDistributionServices } from "../../../content/distribution/create.ts";
+import { createBackupFeature } from "../../../recovery/backup/feature.ts";
+import { createFeatures } from "../../../registry.ts";
+import { createConnect } from "../../../remote/registries/connection.ts";
+import { createSecurityArea } from "../../../security/features.ts";
 import type { Feature } from "../feature.ts";
 
 export const testOptions = {

@@ -2,9 +2,9 @@
 
 import { deepEqual } from "node:assert/strict";
 import type { HealthCheck, Problem } from "@sampan/env/health";
-import { overriding } from "../../blobs/overriding.ts";
-import type { CheckDeps } from "../../meta/health.ts";
-import { type ApiHealthReport, healthPath } from "../../schema/index.ts";
+import { overriding } from "../../../base/blobs/overriding.ts";
+import type { CheckDeps } from "../../../base/meta/health.ts";
+import { type ApiHealthReport, healthPath } from "../../../base/schema/index.ts";
 import type { Api } from "./api-world.ts";
 
 function textOf(problems: readonly Problem[]): string {

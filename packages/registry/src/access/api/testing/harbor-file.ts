@@ -49,10 +49,10 @@ interface Swagger {
 
 /** Harbor's file is not part of this repository. It is read from `../shared`, next to the clone. */
 const swaggerUrl = new URL(
-  "../../../../../../shared/data/harbor/swagger-v2.0.yaml",
+  "../../../../../../../shared/data/harbor/swagger-v2.0.yaml",
   import.meta.url,
 );
-const cacheUrl = new URL("../../../../../node_modules/.cache/harbor-swagger/", import.meta.url);
+const cacheUrl = new URL("../../../../../../node_modules/.cache/harbor-swagger/", import.meta.url);
 
 /** The reason that tests report when they skip a comparison with the file. */
 export const harborFileMissing = "needs ../shared/data/harbor/swagger-v2.0.yaml";

@@ -31,7 +31,7 @@ export interface MatrixRow {
 
 export function readMatrix(): MatrixRow[] {
   const text = readFileSync(
-    new URL("../../../src/management/testing/permission-matrix.txt", import.meta.url),
+    new URL("../../../../src/access/api/testing/permission-matrix.txt", import.meta.url),
     "utf8",
   );
   return text

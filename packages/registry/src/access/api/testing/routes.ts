@@ -2,7 +2,7 @@
 
 import { createSimulatedWorld } from "@sampan/env/simulated";
 import type { Store } from "@sampan/kv/txn";
-import { createMemoryBlobs } from "../../blobs/memory.ts";
+import { createMemoryBlobs } from "../../../base/blobs/memory.ts";
 import { openApiRoute } from "../openapi.ts";
 import type { Route } from "../route.ts";
 import { createTestFeatures } from "./features.ts";

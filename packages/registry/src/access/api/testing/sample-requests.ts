@@ -3,8 +3,8 @@
 // schema accepts, and it mostly targets missing resources, because authorization comes before a
 // 404.
 
+import { routes as distributionRoutes } from "../../../content/distribution/routes.ts";
 import { adminPassword } from "../../auth/testing/auth-world.ts";
-import { routes as distributionRoutes } from "../../distribution/routes.ts";
 import type { Route } from "../route.ts";
 import { routes } from "./routes.ts";
 

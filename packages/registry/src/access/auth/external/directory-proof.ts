@@ -7,15 +7,11 @@ import {
   type KnownDirectory,
   type SeenDirectory,
   type Verdict,
-} from "../../features/groups/directory-identity.core.ts";
-import { isInScope } from "../../features/ldap/settings.core.ts";
-import {
-  type EntryIdentity,
-  knownIdentity,
-  subjectsOf,
-} from "../../features/users/entry-identity.core.ts";
-import { scanExternalUsers } from "../../features/users/external-users.store.ts";
-import type { ExternalUser } from "../../features/users/users.store.ts";
+} from "../../groups/directory-identity.core.ts";
+import { isInScope } from "../../ldap/settings.core.ts";
+import { type EntryIdentity, knownIdentity, subjectsOf } from "../../users/entry-identity.core.ts";
+import { scanExternalUsers } from "../../users/external-users.store.ts";
+import type { ExternalUser } from "../../users/users.store.ts";
 import type { ExternalProfile, LoginProvider } from "./login-provider.ts";
 
 /** Of the first `scannedMax` accounts, the `askedMax` most recently confirmed are looked up. */

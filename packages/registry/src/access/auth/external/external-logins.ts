@@ -3,24 +3,24 @@
 
 import { type Env, err, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { Configuration } from "../../features/configuration/configuration.core.ts";
+import type { CommitFailure } from "../../../base/meta/outcome.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import type { Configuration } from "../../../base/settings/system/configuration.core.ts";
 import {
   type DirectoryAnswer,
   noteDirectory,
   withoutOtherIssuers,
-} from "../../features/groups/group-issuers.store.ts";
-import { ensureGroups } from "../../features/groups/groups.store.ts";
+} from "../../groups/group-issuers.store.ts";
+import { ensureGroups } from "../../groups/groups.store.ts";
 import {
   type Confirmation,
   type ExternalSaveFailure,
   findAccount,
   findExternalUser,
   saveExternalUser,
-} from "../../features/users/external-users.store.ts";
-import { usableProfile, userNameProblem } from "../../features/users/user-profile.core.ts";
-import type { ExternalUser } from "../../features/users/users.store.ts";
-import type { CommitFailure } from "../../meta/outcome.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+} from "../../users/external-users.store.ts";
+import { usableProfile, userNameProblem } from "../../users/user-profile.core.ts";
+import type { ExternalUser } from "../../users/users.store.ts";
 import type { CurrentConfiguration } from "../current-configuration.ts";
 import type { Identity, UserDisabled } from "../identity.ts";
 import type { Passwords } from "../passwords/passwords.ts";

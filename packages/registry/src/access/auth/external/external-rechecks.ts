@@ -6,9 +6,9 @@ import { type Env, errorMessage, IoError } from "@sampan/env";
 import { SingleFlight } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
 import { type Store, StoreError } from "@sampan/kv/txn";
-import { isOtherPerson, saveRecheck } from "../../features/users/external-users.store.ts";
-import { type ExternalUser, findUserById, isExternal } from "../../features/users/users.store.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { isOtherPerson, saveRecheck } from "../../users/external-users.store.ts";
+import { type ExternalUser, findUserById, isExternal } from "../../users/users.store.ts";
 import type { ExternalRef, UserDisabled } from "../identity.ts";
 import type { Passwords } from "../passwords/passwords.ts";
 import {

@@ -3,8 +3,8 @@
 import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { setPasswordHash } from "../../features/users/password.store.ts";
-import type { CommitFailure } from "../../meta/outcome.ts";
+import type { CommitFailure } from "../../../base/meta/outcome.ts";
+import { setPasswordHash } from "../../users/password.store.ts";
 import type { LoginFailure, PasswordLogin } from "./password-login.ts";
 import { busyRetryAfterS } from "./password-login.ts";
 import type { Passwords } from "./passwords.ts";

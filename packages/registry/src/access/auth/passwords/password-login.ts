@@ -7,17 +7,12 @@
 import type { Counter, Env, Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { readConfiguration } from "../../features/configuration/configuration.store.ts";
-import {
-  findLogin,
-  isExternal,
-  type User,
-  userNameCharsMax,
-} from "../../features/users/users.store.ts";
-import { clientOf, shownAddress } from "../../http/client-address.ts";
-import type { CommitFailure } from "../../meta/outcome.ts";
-import { secretFingerprint } from "../../meta/secret-fingerprint.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import { clientOf, shownAddress } from "../../../base/http/client-address.ts";
+import type { CommitFailure } from "../../../base/meta/outcome.ts";
+import { secretFingerprint } from "../../../base/meta/secret-fingerprint.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { readConfiguration } from "../../../base/settings/system/configuration.store.ts";
+import { findLogin, isExternal, type User, userNameCharsMax } from "../../users/users.store.ts";
 import {
   createDirectoryLogin,
   type DirectoryFailure,

@@ -2,10 +2,10 @@
 
 import { type Env, errorMessage, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { replaceSecretHash } from "../../features/robots/robots.store.ts";
-import { findUserById, putUser } from "../../features/users/users.store.ts";
-import { isStoreFailure, runTransaction } from "../../meta/outcome.ts";
-import { withFingerprintOf } from "../../meta/secret-fingerprint.ts";
+import { isStoreFailure, runTransaction } from "../../../base/meta/outcome.ts";
+import { withFingerprintOf } from "../../../base/meta/secret-fingerprint.ts";
+import { replaceSecretHash } from "../../robots/robots.store.ts";
+import { findUserById, putUser } from "../../users/users.store.ts";
 import type { Identity } from "../identity.ts";
 import { hashMadeSecret, isMadeByHarbor } from "../robots/robot-secrets.ts";
 import { parseImportedHash } from "./imported-hashes.ts";

@@ -1,24 +1,24 @@
 // Authorizes an identity: by its token's grants, or by reading the project and applying
-// core/rbac.ts.
+// base/core/rbac.ts.
 
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import type { ProjectPermission } from "../../core/permission.ts";
-import type { ProjectName } from "../../core/project-name.ts";
-import { projectOf } from "../../core/project-name.ts";
-import type { RepositoryAction, Subject } from "../../core/rbac.ts";
+import type { ProjectPermission } from "../../../base/core/permission.ts";
+import type { ProjectName } from "../../../base/core/project-name.ts";
+import { projectOf } from "../../../base/core/project-name.ts";
+import type { RepositoryAction, Subject } from "../../../base/core/rbac.ts";
 import {
   type AskedProject,
   mayInSystem,
   mayUseRepository,
   type RoleGrant,
   repositoriesFor,
-} from "../../core/rbac.ts";
-import type { RepositoryFilter } from "../../core/repository-limit.ts";
-import type { Scope } from "../../core/scope.ts";
-import { findGrants, listRoles, withOwnPermissions } from "../../features/members/roles.store.ts";
-import { findProject } from "../../features/projects/projects.store.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+} from "../../../base/core/rbac.ts";
+import type { RepositoryFilter } from "../../../base/core/repository-limit.ts";
+import type { Scope } from "../../../base/core/scope.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { findProject } from "../../../base/settings/projects/projects.store.ts";
+import { findGrants, listRoles, withOwnPermissions } from "../../members/roles.store.ts";
 import type { Identity, TokenAccess } from "../identity.ts";
 import { grants, onlyRepositoryOf } from "../identity.ts";
 

@@ -2,18 +2,18 @@
 // projects and those with a role or grant for the caller are read.
 
 import type { Reader } from "@sampan/kv/txn";
-import type { ProjectPermission } from "../../core/permission.ts";
-import type { ProjectName } from "../../core/project-name.ts";
-import { ofPublic, repositoriesFor, type Subject } from "../../core/rbac.ts";
-import { anyOf, type RepositoryFilter } from "../../core/repository-limit.ts";
-import { listRoles } from "../../features/members/roles.store.ts";
+import type { ProjectPermission } from "../../../base/core/permission.ts";
+import type { ProjectName } from "../../../base/core/project-name.ts";
+import { ofPublic, repositoriesFor, type Subject } from "../../../base/core/rbac.ts";
+import { anyOf, type RepositoryFilter } from "../../../base/core/repository-limit.ts";
 import {
   findProjectNames,
   findProjects,
   listProjects,
   listPublicProjects,
   type Project,
-} from "../../features/projects/projects.store.ts";
+} from "../../../base/settings/projects/projects.store.ts";
+import { listRoles } from "../../members/roles.store.ts";
 import type { Identity } from "../identity.ts";
 import { subjectsIn } from "./permissions.ts";
 

@@ -4,17 +4,12 @@
 
 import type { Env } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
-import { parseProjectName } from "../../core/project-name.ts";
-import { findProject } from "../../features/projects/projects.store.ts";
-import {
-  expiryOf,
-  findRobotByName,
-  nameInSystem,
-  type Robot,
-} from "../../features/robots/robots.store.ts";
-import { findLogin } from "../../features/users/users.store.ts";
-import { secretFingerprint } from "../../meta/secret-fingerprint.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import { parseProjectName } from "../../../base/core/project-name.ts";
+import { secretFingerprint } from "../../../base/meta/secret-fingerprint.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { findProject } from "../../../base/settings/projects/projects.store.ts";
+import { expiryOf, findRobotByName, nameInSystem, type Robot } from "../../robots/robots.store.ts";
+import { findLogin } from "../../users/users.store.ts";
 import type { CurrentConfiguration } from "../current-configuration.ts";
 import type { Identity } from "../identity.ts";
 import type { RobotEnded, SecretLogin } from "../verification/secret-login.ts";

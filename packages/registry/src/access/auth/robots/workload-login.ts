@@ -4,12 +4,12 @@
 
 import type { Env, Result } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
-import { readConfiguration } from "../../features/configuration/configuration.store.ts";
-import { findRobot, type Robot } from "../../features/robots/robots.store.ts";
-import { findLogin } from "../../features/users/users.store.ts";
-import type { WorkloadRule } from "../../features/workload-identity/rule.core.ts";
-import { listRules } from "../../features/workload-identity/rules.store.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { readConfiguration } from "../../../base/settings/system/configuration.store.ts";
+import { findRobot, type Robot } from "../../robots/robots.store.ts";
+import { findLogin } from "../../users/users.store.ts";
+import type { WorkloadRule } from "../../workload-identity/rule.core.ts";
+import { listRules } from "../../workload-identity/rules.store.ts";
 import type { CurrentConfiguration } from "../current-configuration.ts";
 import type { Identity, WorkloadRef } from "../identity.ts";
 import type { SecretLogin, WorkloadFailure } from "../verification/secret-login.ts";

@@ -1,8 +1,8 @@
 // A login provider in memory, for tests of what accounts do with its answers.
 
 import assert from "node:assert/strict";
-import type { ExternalUser } from "../../features/users/users.store.ts";
-import type { Api } from "../../management/testing/api-world.ts";
+import type { Api } from "../../api/testing/api-world.ts";
+import type { ExternalUser } from "../../users/users.store.ts";
 import type { ExternalProfile, LoginProvider, ProviderName } from "../external/login-provider.ts";
 
 export interface MemoryProvider {

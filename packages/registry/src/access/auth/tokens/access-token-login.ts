@@ -5,15 +5,15 @@
 
 import { AssertionError, type Env, errorMessage } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
+import { secretFingerprint } from "../../../base/meta/secret-fingerprint.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
 import {
   type AccessToken,
   findAccessToken,
   hasEnded,
   noteUse,
-} from "../../features/logins/access-tokens.store.ts";
-import { findUserById, type User } from "../../features/users/users.store.ts";
-import { secretFingerprint } from "../../meta/secret-fingerprint.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+} from "../../logins/access-tokens.store.ts";
+import { findUserById, type User } from "../../users/users.store.ts";
 import { accountIdentity, type Identity } from "../identity.ts";
 import { isRightSecret, makeRobotSecret } from "../robots/robot-secrets.ts";
 import type { SecretLogin } from "../verification/secret-login.ts";

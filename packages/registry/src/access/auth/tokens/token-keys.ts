@@ -3,13 +3,8 @@
 import { type Env, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { JWK } from "jose";
-import {
-  ensureKey,
-  hasEnded,
-  type OpenKey,
-  readKeys,
-} from "../../features/keys/open-keys.store.ts";
-import type { CommitFailure } from "../../meta/outcome.ts";
+import type { CommitFailure } from "../../../base/meta/outcome.ts";
+import { ensureKey, hasEnded, type OpenKey, readKeys } from "../../keys/open-keys.store.ts";
 
 export interface TokenKey extends OpenKey {
   readonly privateKey: JWK;

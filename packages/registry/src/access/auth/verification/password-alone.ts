@@ -2,13 +2,13 @@
 
 import { AssertionError, type Env, errorMessage } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { noteRefusal } from "../../features/second-factor/refusals.store.ts";
-import { readRequirement } from "../../features/second-factor/requirement.store.ts";
-import { missingStep } from "../../features/second-factor/second-factor.core.ts";
-import { findUserById } from "../../features/users/users.store.ts";
-import { shownAddress } from "../../http/client-address.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import type { SecondFactorStep } from "../../schema/second-factor.ts";
+import { shownAddress } from "../../../base/http/client-address.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import type { SecondFactorStep } from "../../../base/schema/second-factor.ts";
+import { noteRefusal } from "../../second-factor/refusals.store.ts";
+import { readRequirement } from "../../second-factor/requirement.store.ts";
+import { missingStep } from "../../second-factor/second-factor.core.ts";
+import { findUserById } from "../../users/users.store.ts";
 import { type Identity, type PasswordRef, passwordRefOf } from "../identity.ts";
 import type { FailedLogins } from "./failed-logins.ts";
 

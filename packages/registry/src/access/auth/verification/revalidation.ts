@@ -3,14 +3,14 @@
 // seconds. This needs no scrypt and no signature check.
 
 import type { Reader, Store } from "@sampan/kv/txn";
-import { readConfiguration } from "../../features/configuration/configuration.store.ts";
-import { findAccessToken, hasEnded } from "../../features/logins/access-tokens.store.ts";
-import { findRobot } from "../../features/robots/robots.store.ts";
-import { readRequirement } from "../../features/second-factor/requirement.store.ts";
-import { missingStep } from "../../features/second-factor/second-factor.core.ts";
-import { findUserById, type User } from "../../features/users/users.store.ts";
-import { secretFingerprint } from "../../meta/secret-fingerprint.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import { secretFingerprint } from "../../../base/meta/secret-fingerprint.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { readConfiguration } from "../../../base/settings/system/configuration.store.ts";
+import { findAccessToken, hasEnded } from "../../logins/access-tokens.store.ts";
+import { findRobot } from "../../robots/robots.store.ts";
+import { readRequirement } from "../../second-factor/requirement.store.ts";
+import { missingStep } from "../../second-factor/second-factor.core.ts";
+import { findUserById, type User } from "../../users/users.store.ts";
 import {
   accountIdentity,
   anonymous,

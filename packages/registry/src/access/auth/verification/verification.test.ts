@@ -1,6 +1,6 @@
 import { equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { changeUser } from "../../features/users/users.store.ts";
+import { changeUser } from "../../users/users.store.ts";
 import { withAuth } from "../testing/auth-world.ts";
 import { revalidateMs } from "./credential-cache.ts";
 

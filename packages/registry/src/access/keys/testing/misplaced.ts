@@ -1,11 +1,15 @@
 // Finds the sealed secrets that a rotation would miss, and so make unreadable.
 
 import type { Store } from "@sampan/kv/txn";
-import { under } from "../../../meta/keys.ts";
-import { decodeVersionedJson, readable } from "../../../meta/record-bytes.ts";
-import { scanPages } from "../../../meta/scan-pages.ts";
-import { snapshotPerRead } from "../../../meta/snapshot.ts";
-import { hasSealedSecret, mapSecrets, searchedPrefixes } from "../resealing.ts";
+import { under } from "../../../base/meta/keys.ts";
+import { decodeVersionedJson, readable } from "../../../base/meta/record-bytes.ts";
+import { scanPages } from "../../../base/meta/scan-pages.ts";
+import { snapshotPerRead } from "../../../base/meta/snapshot.ts";
+import {
+  hasSealedSecret,
+  mapSecrets,
+  searchedPrefixes,
+} from "../../../operation/keys/resealing.ts";
 
 /** Returns the keys of their records. */
 export async function findMisplacedSecrets(store: Store): Promise<string[]> {

@@ -2,9 +2,9 @@
 
 import { ok } from "node:assert/strict";
 import { TOTP } from "otpauth";
-import { basic } from "../../../auth/testing/auth-world.ts";
-import { directoryPassword, type MemoryProvider } from "../../../auth/testing/memory-provider.ts";
-import type { Answer, Api, Given } from "../../../management/testing/api-world.ts";
+import type { Answer, Api, Given } from "../../api/testing/api-world.ts";
+import { basic } from "../../auth/testing/auth-world.ts";
+import { directoryPassword, type MemoryProvider } from "../../auth/testing/memory-provider.ts";
 import type { World } from "../../oidc/testing/world.ts";
 import { type TestIssuer, testAudience } from "../../workload-identity/testing/issuer.ts";
 

@@ -2,9 +2,9 @@
 
 import { equal } from "node:assert/strict";
 import type { AddressInfo } from "node:net";
-import { type Api, check } from "../../../management/testing/api-world.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
-import { listValues } from "../../../meta/table-scans.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { listValues } from "../../../base/meta/table-scans.ts";
+import { type Api, check } from "../../api/testing/api-world.ts";
 import { oidcGrants } from "../grants.store.ts";
 import { clientId, clientSecret, startProvider, type TestProvider } from "./provider.ts";
 import { createVisitor, type Visitor } from "./visitor.ts";

@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Env, trustedTime } from "@sampan/env";
-import { deleteArtifact } from "../../features/artifacts/deletion/artifact-removal.store.ts";
-import { deleteUntagged } from "../../features/gc/untagged.ts";
-import { addPulls } from "../../features/pulls/pulls.store.ts";
+import { deleteArtifact } from "../../../content/artifacts/deletion/artifact-removal.store.ts";
+import { deleteUntagged } from "../../../content/gc/untagged.ts";
+import { addPulls } from "../../../content/pulls/pulls.store.ts";
+import { saveTrashSettings } from "../../../content/trash/period/period.store.ts";
 import {
   dayMs,
   exists,
@@ -11,9 +12,8 @@ import {
   ruleOf,
   runPolicy,
   setPolicy,
-} from "../../features/retention/testing/retention-world.ts";
-import { saveTrashSettings } from "../../features/trash/period/period.store.ts";
-import { expireTrash } from "../../features/trash/space/expiry.ts";
+} from "../../../delivery/retention/testing/retention-world.ts";
+import { expireTrash } from "../../../projects/undo/expiry.ts";
 import { type MetaWorld, repository, testImage, value, withMeta } from "../testing/meta-world.ts";
 import { Ages, cutoffMs } from "./ages.ts";
 import { compact, covers, sightingsMax } from "./sightings.core.ts";

@@ -1,17 +1,17 @@
 // Counts what a registry stores, by kind, for the simulation of growth.
 
 import type { Store } from "@sampan/kv/txn";
+import { tableFiles, tableOf } from "../../../operation/tables.ts";
+import type { Line } from "../../../recovery/journal/format.ts";
+import { readFile } from "../../../recovery/journal/reader.ts";
 import type { BlobStore } from "../../blobs/blobs.ts";
-import { tableFiles, tableOf } from "../../content/tables.ts";
 import { readEntry } from "../../events/log.ts";
 import { eventTermRows, loggedEvents } from "../../events/tables.ts";
-import type { Line } from "../../features/journal/format.ts";
-import { readFile } from "../../features/journal/reader.ts";
 import { withSnapshot } from "../snapshot.ts";
 import { entriesOf } from "./invariants.ts";
 
-export { createSession } from "../../features/logins/sessions.store.ts";
-export { logPulls } from "../../features/pulls/pulls.store.ts";
+export { createSession } from "../../../access/logins/sessions.store.ts";
+export { logPulls } from "../../../content/pulls/pulls.store.ts";
 export { fillLimits, tagInFullBucket } from "./limits.ts";
 
 export type Census = ReadonlyMap<string, { readonly records: number; readonly bytes: number }>;

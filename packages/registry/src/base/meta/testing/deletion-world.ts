@@ -3,12 +3,12 @@
 import assert from "node:assert/strict";
 import type { Digest } from "@sampan/oci/model";
 import { computeDigest, mediaTypes, parseManifest } from "@sampan/oci/model";
-import { listWork } from "../../content/gc/work-queue.ts";
+import { deleteCondemned } from "../../../content/gc/delete-phase.store.ts";
+import { condemnUnneeded } from "../../../content/gc/mark-phase.store.ts";
+import { listWork } from "../../../content/gc/work-queue.ts";
+import { setQuota } from "../../../content/quotas/quotas.store.ts";
+import { createProject } from "../../../projects/lifecycle/project-creation.store.ts";
 import type { ProjectName } from "../../core/project-name.ts";
-import { deleteCondemned } from "../../features/gc/delete-phase.store.ts";
-import { condemnUnneeded } from "../../features/gc/mark-phase.store.ts";
-import { createProject } from "../../features/projects/project-creation.store.ts";
-import { setQuota } from "../../features/quotas/quotas.store.ts";
 import { brokenInvariants, listUsages } from "./invariants.ts";
 import type { MetaWorld, TestManifest } from "./meta-world.ts";
 import { countDue, digestOf, nowMs, repository, value } from "./meta-world.ts";

@@ -3,13 +3,26 @@
 
 import type { Entry, Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { findBlob } from "../../content/blobs/blob-links.ts";
-import { blobRecords } from "../../content/blobs/blob-records.ts";
-import { locationOwners } from "../../content/blobs/locations.ts";
-import { heldBlobs } from "../../content/blobs/manifest-blobs.ts";
-import { awaitedBlobs } from "../../content/gc/tables.ts";
-import { isListed } from "../../content/manifests/artifact-visibility.ts";
-import { manifestContents, manifestOutlines } from "../../content/manifests/content-records.ts";
+import {
+  externalFindings,
+  layerIndexes,
+  layerLists,
+  scanRecords,
+} from "../../../content/assessments/scan-records.store.ts";
+import { findBlob } from "../../../content/blobs/blob-links.ts";
+import { blobRecords } from "../../../content/blobs/blob-records.ts";
+import { locationOwners } from "../../../content/blobs/locations.ts";
+import { heldBlobs } from "../../../content/blobs/manifest-blobs.ts";
+import { awaitedBlobs } from "../../../content/gc/tables.ts";
+import { findLabel } from "../../../content/labels/labels.store.ts";
+import {
+  labelManifests,
+  labelNames,
+  labelRecords,
+  manifestLabels,
+} from "../../../content/labels/tables.store.ts";
+import { isListed } from "../../../content/manifests/artifact-visibility.ts";
+import { manifestContents, manifestOutlines } from "../../../content/manifests/content-records.ts";
 import {
   chartRows,
   isChart,
@@ -20,40 +33,27 @@ import {
   projectPushTimeRows,
   pushTimeRows,
   untaggedRows,
-} from "../../content/manifests/list-rows.ts";
+} from "../../../content/manifests/list-rows.ts";
 import {
   manifestLinks,
   referrerRecords,
   tagRecords,
-} from "../../content/manifests/manifest-records.ts";
-import { blobLinks, referenceRows } from "../../content/references.ts";
+} from "../../../content/manifests/manifest-records.ts";
+import { pullCounts, pullTimes } from "../../../content/pulls/tables.store.ts";
+import { quotaRecords } from "../../../content/quotas/tables.store.ts";
+import { blobLinks, referenceRows } from "../../../content/references.ts";
 import {
   findRepository,
   repositoryDescriptions,
   repositoryRecords,
-} from "../../content/repositories/repositories.ts";
-import { tagRows } from "../../content/tags/tag-rows.ts";
-import { manifestTags } from "../../content/tags/tag-times.ts";
+} from "../../../content/repositories/repositories.ts";
+import { tagRows } from "../../../content/tags/tag-rows.ts";
+import { manifestTags } from "../../../content/tags/tag-times.ts";
+import { holderOf } from "../../../content/trash/entries/keys.store.ts";
+import { listedEntries, unlistedEntries } from "../../../content/trash/entries/records.store.ts";
 import { type ProjectName, projectOf } from "../../core/project-name.ts";
-import { findLabel } from "../../features/labels/labels.store.ts";
-import {
-  labelManifests,
-  labelNames,
-  labelRecords,
-  manifestLabels,
-} from "../../features/labels/tables.store.ts";
-import { listPublicProjects } from "../../features/projects/projects.store.ts";
-import { projectIds, projectRecords } from "../../features/projects/tables.store.ts";
-import { pullCounts, pullTimes } from "../../features/pulls/tables.store.ts";
-import { quotaRecords } from "../../features/quotas/tables.store.ts";
-import {
-  externalFindings,
-  layerIndexes,
-  layerLists,
-  scanRecords,
-} from "../../features/scanning/records/scan-records.store.ts";
-import { holderOf } from "../../features/trash/entries/keys.store.ts";
-import { listedEntries, unlistedEntries } from "../../features/trash/entries/records.store.ts";
+import { listPublicProjects } from "../../settings/projects/projects.store.ts";
+import { projectIds, projectRecords } from "../../settings/projects/tables.store.ts";
 import { under } from "../keys.ts";
 import { scanPages } from "../scan-pages.ts";
 import { oneSnapshot } from "../snapshot.ts";

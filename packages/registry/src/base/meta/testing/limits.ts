@@ -3,19 +3,19 @@
 import { assert, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { RepositoryName, Tag } from "@sampan/oci/model";
-import type { SideFiles } from "../../blobs/side-files.ts";
 import {
   bucketTombstonesMax,
   putTombstones,
   type TagName,
   tombstoneKey,
   tombstones,
-} from "../../content/tags/tag-versions.ts";
+} from "../../../content/tags/tag-versions.ts";
 import {
   countersMax,
   putCounter,
   writeCounterFile,
-} from "../../features/lost-commits/commit-counters.ts";
+} from "../../../recovery/lost-commits/commit-counters.ts";
+import type { SideFiles } from "../../blobs/side-files.ts";
 import { runTransaction } from "../outcome.ts";
 
 /** Returns a tag that starts with `stem`, and whose tombstone goes to the bucket that `fillLimits` fills. */

@@ -11,12 +11,12 @@ import { StoreError } from "@sampan/kv/txn";
 import { createStrictStore, type StrictRates, strictCalm } from "@sampan/kv/txn/strict";
 import type { Annotations, Digest, Manifest, RepositoryName, Tag } from "@sampan/oci/model";
 import { computeDigest, mediaTypes, parseManifest } from "@sampan/oci/model";
+import { commitBlob } from "../../../content/blobs/blob-links.ts";
+import { putManifest } from "../../../content/manifests/manifest-push.ts";
+import { listDueCounts, storeCount } from "../../../content/quotas/usage-count.store.ts";
+import { install } from "../../../operation/startup/installation.store.ts";
 import type { BlobLocation } from "../../blobs/blobs.ts";
-import { commitBlob } from "../../content/blobs/blob-links.ts";
-import { putManifest } from "../../content/manifests/manifest-push.ts";
 import type { ProjectName } from "../../core/project-name.ts";
-import { listDueCounts, storeCount } from "../../features/quotas/usage-count.store.ts";
-import { install } from "../../features/system/installation.store.ts";
 import { entriesOf, findUndeclared } from "./invariants.ts";
 
 export interface MetaWorld {

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import type { Key, Store } from "@sampan/kv/txn";
-import { repairRecord } from "../../features/damaged-records/records.store.ts";
+import { repairRecord } from "../../../operation/damaged-records/records.store.ts";
 
 /** Only the first byte is damaged, so the rest of a binary record survives. */
 export async function damageAndRepair(store: Store, key: Key, nowMs: number): Promise<void> {

@@ -1,8 +1,12 @@
 // Checks of the quota reservations, computed from the stored rows alone. For tests and simulations.
 
 import type { Reader } from "@sampan/kv/txn";
-import { bytesIn } from "../../features/quotas/quota-reservations.store.ts";
-import { pendingLinks, reservations, reservedTotals } from "../../features/quotas/tables.store.ts";
+import { bytesIn } from "../../../content/quotas/quota-reservations.store.ts";
+import {
+  pendingLinks,
+  reservations,
+  reservedTotals,
+} from "../../../content/quotas/tables.store.ts";
 import { entriesOf } from "./invariants.ts";
 
 /** Returns the reserved bytes of each project that has any. */

@@ -1,8 +1,8 @@
 // Compares stored records with the tables that declare them.
 
 import type { Entry } from "@sampan/kv/txn";
-import { tableOf } from "../../content/tables.ts";
-import { unusedPrefixes } from "../../migrations/releases.store.ts";
+import { unusedPrefixes } from "../../../operation/migrations/releases.store.ts";
+import { tableOf } from "../../../operation/tables.ts";
 
 /**
  * Returns the keys that no table has, or that their table would not write in the same way. With `decodes`,

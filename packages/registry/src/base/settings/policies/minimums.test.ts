@@ -4,14 +4,17 @@ import { equal, match } from "node:assert/strict";
 import { buildImage } from "@sampan/oci/testing";
 import { npmLayer } from "@sampan/scanner/testing";
 import { buildCosignSignature, createTestKey, type TestKey } from "@sampan/trust/testing";
+import { readImmutableTags } from "../../../content/immutability/immutable-tags.store.ts";
+import { ruleOf } from "../../../delivery/retention/testing/retention-world.ts";
+import { addProject } from "../../../projects/lifecycle/project-creation.store.ts";
+import { waitFor } from "../../../security/scanning/testing/scan-world.ts";
+import {
+  type GateWorld,
+  gateTest,
+} from "../../../security/vulnerability-policy/testing/gate-world.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { createOutbox } from "../../events/outbox.ts";
 import { repository } from "../../meta/testing/meta-world.ts";
-import { readImmutableTags } from "../immutability/immutable-tags.store.ts";
-import { addProject } from "../projects/project-creation.store.ts";
-import { ruleOf } from "../retention/testing/retention-world.ts";
-import { waitFor } from "../scanning/testing/scan-world.ts";
-import { type GateWorld, gateTest } from "../vulnerability-policy/testing/gate-world.ts";
 
 const high = buildImage([npmLayer("lodash", "4.17.20")]);
 const low = buildImage([npmLayer("minor", "1.0.0")]);

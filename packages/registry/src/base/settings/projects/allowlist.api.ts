@@ -1,7 +1,7 @@
 // Converts CVE allowlists from and to Harbor's form.
 
-import { isoTime } from "../../management/time.ts";
 import type { ApiCveAllowlist } from "../../schema/index.ts";
+import { isoTime } from "../../schema/time.ts";
 import { type CveAllowlist, vulnerabilityKey } from "./allowlist.core.ts";
 
 /** Trims the ids and drops blank and repeated ones. An id in both lists keeps its own expiry. */

@@ -1,7 +1,7 @@
 // Project metadata, the CVE allowlist and the project summary.
 
 import assert from "node:assert/strict";
-import { check, codeOf } from "../../management/testing/api-world.ts";
+import { check, codeOf } from "../../../access/api/testing/api-world.ts";
 import { pushImage, repository, testImage } from "../../meta/testing/meta-world.ts";
 
 const team = "/api/v2.0/projects/team";

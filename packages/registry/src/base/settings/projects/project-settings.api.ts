@@ -4,10 +4,10 @@
 import { err, ok, type Result } from "@sampan/env";
 import type { ApiProjectRequest, ApiProjectUpdate } from "../../schema/index.ts";
 import { findProjectSetting } from "../../schema/project-settings.ts";
-import { filterChangeProblem } from "../proxy-cache/repository-filter.ts";
 import { readAllowlist } from "./allowlist.api.ts";
 import { readMetadata } from "./project-metadata.api.ts";
 import type { CveAllowlist, ProjectMetadata } from "./projects.store.ts";
+import { filterChangeProblem } from "./repository-filter.ts";
 
 /** Settings that the request omits are absent. */
 export interface ProjectSettings {

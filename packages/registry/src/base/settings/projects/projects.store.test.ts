@@ -3,10 +3,16 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { transactionGoneMs } from "@sampan/kv/txn";
-import { deleteBlob, findBlob } from "../../content/blobs/blob-links.ts";
-import { findManifest } from "../../content/manifests/manifests.ts";
-import { findRepository, listRepositories } from "../../content/repositories/repositories.ts";
-import { listTags } from "../../content/tags/tags.ts";
+import { setPasswordHash } from "../../../access/users/password.store.ts";
+import { findUser } from "../../../access/users/users.store.ts";
+import { deleteBlob, findBlob } from "../../../content/blobs/blob-links.ts";
+import { findManifest } from "../../../content/manifests/manifests.ts";
+import { findRepository, listRepositories } from "../../../content/repositories/repositories.ts";
+import { deleteRepository } from "../../../content/repositories/repository-deletion.store.ts";
+import { listTags } from "../../../content/tags/tags.ts";
+import { install } from "../../../operation/startup/installation.store.ts";
+import { createProject } from "../../../projects/lifecycle/project-creation.store.ts";
+import { deleteProject } from "../../../projects/lifecycle/project-removal.store.ts";
 import { type ProjectName, parseProjectName } from "../../core/project-name.ts";
 import { formatRecord, isInstalled, newestFormat } from "../../meta/format.ts";
 import { brokenInvariants } from "../../meta/testing/invariants.ts";
@@ -23,13 +29,7 @@ import {
   value,
   withMeta,
 } from "../../meta/testing/meta-world.ts";
-import { install } from "../system/installation.store.ts";
-import { setPasswordHash } from "../users/password.store.ts";
-import { findUser } from "../users/users.store.ts";
-import { createProject } from "./project-creation.store.ts";
-import { deleteProject } from "./project-removal.store.ts";
 import { changeProject, findProject, findProjectById, listProjects } from "./projects.store.ts";
-import { deleteRepository } from "./repository-deletion.store.ts";
 
 function check(sentence: string, body: (meta: MetaWorld) => Promise<void>): void {
   test(sentence, () =>

@@ -13,13 +13,8 @@ import { isSequenceNumber } from "../../meta/settings.ts";
 import { listIds } from "../../meta/table-scans.ts";
 import { projectSetting } from "../../schema/project-settings.ts";
 import type { Visibility } from "../../schema/project-visibility.ts";
-import {
-  isReserved,
-  type MirrorExists,
-  moveMirror,
-  reserveMember,
-} from "../routing/names.store.ts";
 import { type CveAllowlist, replacedAllowlist } from "./allowlist.core.ts";
+import { isReserved, type MirrorExists, moveMirror, reserveMember } from "./names.store.ts";
 import { auditPolicyChange } from "./policy-audit.store.ts";
 import { withPolicyDefaults } from "./policy-defaults.core.ts";
 import {

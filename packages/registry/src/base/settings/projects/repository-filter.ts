@@ -8,7 +8,7 @@ import { matchesPattern, parsePattern } from "../../core/doublestar.ts";
 import { doublestarProblem } from "../../core/pattern-check.ts";
 import { compileRegex } from "../../core/re2.ts";
 import { projectSetting } from "../../schema/project-settings.ts";
-import type { ProjectMetadata } from "../projects/projects.store.ts";
+import type { ProjectMetadata } from "./projects.store.ts";
 
 export type RepositoryFilter = (name: string) => boolean;
 

@@ -3,12 +3,12 @@
 
 import type { Result } from "@sampan/env";
 import { normalizeTrashSetting, parseTrashPeriod } from "../../core/trash-period.ts";
-import { parsePullRetention } from "../audit/pull-retention.core.ts";
-import { parseSyslogEndpoint } from "../audit/syslog.core.ts";
-import { parseHostAliases } from "../routing/hosts.core.ts";
+import { parseHostAliases } from "../values/hosts.core.ts";
+import { parsePullRetention } from "../values/pull-retention.core.ts";
+import { parseScrubInterval, parseScrubRate } from "../values/scrub-values.core.ts";
+import { parseSyslogEndpoint } from "../values/syslog.core.ts";
 import { atMost, type Item, oneOf, type Value } from "./item.core.ts";
 import { loginItems, type SecretName, secretCharsMax, secretUrlItems } from "./login-items.core.ts";
-import { parseScrubInterval, parseScrubRate } from "./scrub-values.core.ts";
 
 /** Harbor's limit of ten digits. */
 const numberMax = 9_999_999_999;

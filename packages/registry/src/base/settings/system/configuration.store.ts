@@ -10,8 +10,8 @@ import { createOutbox } from "../../events/outbox.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { ignoreUnreadable } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { claimItems } from "../oidc/claims.core.ts";
-import { type GroupFilter, groupFilterFault, groupFilterOf } from "../oidc/group-filter.core.ts";
+import { claimItems } from "../values/claims.core.ts";
+import { type GroupFilter, groupFilterFault, groupFilterOf } from "../values/group-filter.core.ts";
 import {
   type Configuration,
   combinationFault,

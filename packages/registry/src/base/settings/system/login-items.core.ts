@@ -1,10 +1,10 @@
 // The runtime settings of LDAP and OIDC logins, under Harbor's names.
 
 import { tryParseJsonObject } from "@sampan/env/parse";
-import { parseServerUrls, serverUrlsRule } from "../ldap/servers.core.ts";
-import { parseGroupAge } from "../oidc/group-age.core.ts";
-import { storedGroupFilterFault } from "../oidc/group-filter.core.ts";
-import { unsafeUrlReason } from "../oidc/issuer-url.core.ts";
+import { parseGroupAge } from "../values/group-age.core.ts";
+import { storedGroupFilterFault } from "../values/group-filter.core.ts";
+import { unsafeUrlReason } from "../values/issuer-url.core.ts";
+import { parseServerUrls, serverUrlsRule } from "../values/servers.core.ts";
 import { atMost, type Item, oneOf, type Value } from "./item.core.ts";
 
 const textCharsMax = 2_048;

@@ -1,9 +1,9 @@
 // A provider that lists groups only in the ID token, and may send none with a refresh.
 
 import { equal } from "node:assert/strict";
-import { startDefaultPeriods } from "../../migrations/defaults.store.ts";
-import { migrateAgain } from "../../migrations/testing/again.ts";
-import { checkOidc } from "./testing/world.ts";
+import { checkOidc } from "../../../access/oidc/testing/world.ts";
+import { startDefaultPeriods } from "../../../operation/migrations/defaults.store.ts";
+import { migrateAgain } from "../../../operation/migrations/testing/again.ts";
 
 const hourMs = 60 * 60_000;
 

@@ -3,15 +3,15 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import { manifestOutlines } from "../../../content/manifests/content-records.ts";
+import { hasRows } from "../../../base/meta/table-scans.ts";
+import { manifestOutlines } from "../../manifests/content-records.ts";
 import {
   describedManifests,
   type ManifestRecord,
   referrerRecords,
   tagRecords,
   tagsRange,
-} from "../../../content/manifests/manifest-records.ts";
-import { hasRows } from "../../../meta/table-scans.ts";
+} from "../../manifests/manifest-records.ts";
 
 export interface Accessory extends ManifestRecord {
   readonly digest: Digest;

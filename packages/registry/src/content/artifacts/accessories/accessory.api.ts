@@ -1,9 +1,9 @@
 // Renders an accessory in Harbor's form.
 
 import type { RepositoryName } from "@sampan/oci/model";
-import { numberOf } from "../../../management/number.ts";
-import { isoTime } from "../../../management/time.ts";
-import type { ApiAccessory } from "../../../schema/index.ts";
+import { numberOf } from "../../../access/api/number.ts";
+import type { ApiAccessory } from "../../../base/schema/index.ts";
+import { isoTime } from "../../../base/schema/time.ts";
 import { iconDigestOf } from "../icons/icons.core.ts";
 import type { Accessory } from "./accessories.store.ts";
 

@@ -14,9 +14,9 @@ import {
   testModelFormats,
 } from "@sampan/oci/testing";
 import { pack } from "tar-stream";
-import { check, codeOf } from "../../../management/testing/api-world.ts";
-import { pushContent, pushJson, pushModel } from "../../../management/testing/content.ts";
-import { modelFilePaths, modelTextBytesMax } from "../../../schema/index.ts";
+import { check, codeOf } from "../../../access/api/testing/api-world.ts";
+import { pushContent, pushJson, pushModel } from "../../../access/api/testing/content.ts";
+import { modelFilePaths, modelTextBytesMax } from "../../../base/schema/index.ts";
 
 const artifacts = "/api/v2.0/projects/library/repositories/app/artifacts";
 

@@ -3,12 +3,9 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import { type Descriptor, isForeignLayer, type Manifest } from "@sampan/oci/model";
-import { sbomBytesMax } from "../../../content/assessments/sbom-types.core.ts";
-import type { ListedManifest } from "../../../content/manifests/manifests.ts";
-import { readModelFormats } from "../../../content/manifests/model-formats.ts";
-import { failed } from "../../../management/failure.ts";
-import { comparatorOf, matches, parseFilter } from "../../../management/filter.ts";
-import { type PageQuery, pagedReply, pageOf, pageQuery } from "../../../management/paging.ts";
+import { failed } from "../../../access/api/failure.ts";
+import { comparatorOf, matches, parseFilter } from "../../../access/api/filter.ts";
+import { type PageQuery, pagedReply, pageOf, pageQuery } from "../../../access/api/paging.ts";
 import {
   type ApiReply,
   type ApiRequest,
@@ -17,9 +14,12 @@ import {
   read,
   reply,
   route,
-} from "../../../management/route.ts";
-import type { ApiAccessory, ApiLayer } from "../../../schema/index.ts";
-import { accessorySchema, arrayOf, layerSchema } from "../../../schema/index.ts";
+} from "../../../access/api/route.ts";
+import type { ApiAccessory, ApiLayer } from "../../../base/schema/index.ts";
+import { accessorySchema, arrayOf, layerSchema } from "../../../base/schema/index.ts";
+import { sbomBytesMax } from "../../assessments/sbom-types.core.ts";
+import type { ListedManifest } from "../../manifests/manifests.ts";
+import { readModelFormats } from "../../manifests/model-formats.ts";
 import { accessoriesOf } from "../accessories/accessories.store.ts";
 import { apiAccessory } from "../accessories/accessory.api.ts";
 import { additionsOf } from "../artifact.api.ts";

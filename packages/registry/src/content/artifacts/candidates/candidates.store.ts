@@ -4,26 +4,26 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { formerAccessories, formerSubjects, repushes } from "../../content/gc/tables.ts";
-import { manifestOutlines } from "../../content/manifests/content-records.ts";
-import { copyOrigins } from "../../content/manifests/lazy-copies.ts";
-import { pushTimeRows } from "../../content/manifests/list-rows.ts";
+import { ignoreUnreadable } from "../../../base/meta/record-bytes.ts";
+import { scanPages } from "../../../base/meta/scan-pages.ts";
+import { oneSnapshot } from "../../../base/meta/snapshot.ts";
+import { formerAccessories, formerSubjects, repushes } from "../../gc/tables.ts";
+import { manifestOutlines } from "../../manifests/content-records.ts";
+import { copyOrigins } from "../../manifests/lazy-copies.ts";
+import { pushTimeRows } from "../../manifests/list-rows.ts";
 import {
   describedManifests,
   type ManifestOf,
   manifestLinks,
-} from "../../content/manifests/manifest-records.ts";
-import { tagsTogetherMax } from "../../content/manifests/manifest-removal.ts";
-import { listManifests } from "../../content/manifests/manifests.ts";
-import { accessoryTagsOf, subjectOfTag } from "../../content/tags/accessory-tags.ts";
-import { manifestTags } from "../../content/tags/tag-times.ts";
-import { timedTags } from "../../content/tags/tags.ts";
-import { ignoreUnreadable } from "../../meta/record-bytes.ts";
-import { scanPages } from "../../meta/scan-pages.ts";
-import { oneSnapshot } from "../../meta/snapshot.ts";
-import { readSparedUntil } from "../trash/restore/restored.store.ts";
+} from "../../manifests/manifest-records.ts";
+import { tagsTogetherMax } from "../../manifests/manifest-removal.ts";
+import { listManifests } from "../../manifests/manifests.ts";
+import { type PushedManifest, readPulls } from "../../pulls/pull-times.store.ts";
+import { accessoryTagsOf, subjectOfTag } from "../../tags/accessory-tags.ts";
+import { manifestTags } from "../../tags/tag-times.ts";
+import { timedTags } from "../../tags/tags.ts";
+import { readSparedUntil } from "../../trash/restored.store.ts";
 import type { Candidate } from "./candidate.core.ts";
-import { type PushedManifest, readPulls } from "./pull-times.store.ts";
 
 /** Each costs six reads, which the embedded store may answer without yielding to requests. */
 const manifestsPage = 100;

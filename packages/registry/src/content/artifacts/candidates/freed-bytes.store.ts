@@ -3,14 +3,14 @@
 
 import type { Entry, Reader } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import { blobRecords } from "../../content/blobs/blob-records.ts";
-import { heldBlobs } from "../../content/blobs/manifest-blobs.ts";
-import { manifestOutlines } from "../../content/manifests/content-records.ts";
-import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
-import { referenceRows } from "../../content/references.ts";
-import { type Lookup, readBatch } from "../../meta/batch.ts";
-import { type ManifestSet, manifestName } from "../gc/untagged.store.ts";
-import { holdsRange } from "../trash/entries/keys.store.ts";
+import { type Lookup, readBatch } from "../../../base/meta/batch.ts";
+import { blobRecords } from "../../blobs/blob-records.ts";
+import { heldBlobs } from "../../blobs/manifest-blobs.ts";
+import { type ManifestSet, manifestName } from "../../gc/untagged.store.ts";
+import { manifestOutlines } from "../../manifests/content-records.ts";
+import type { ManifestOf } from "../../manifests/manifest-records.ts";
+import { referenceRows } from "../../references.ts";
+import { holdsRange } from "../../trash/entries/keys.store.ts";
 
 const keysTogether = 1_000;
 

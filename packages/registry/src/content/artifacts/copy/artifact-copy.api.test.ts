@@ -4,20 +4,16 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import type { Store } from "@sampan/kv/txn";
 import { mediaTypes } from "@sampan/oci/model";
-import { createMemoryBlobs } from "../../../blobs/memory.ts";
-import { findBlob } from "../../../content/blobs/blob-links.ts";
-import { pushTagsMax } from "../../../content/manifests/manifest-push.ts";
-import { listManifests, statManifest } from "../../../content/manifests/manifests.ts";
-import { listTagsOf } from "../../../content/tags/tags.ts";
+import { createMemoryBlobs } from "../../../base/blobs/memory.ts";
 import {
   collect,
   descriptor,
   foreignType,
   imageOf,
   manifestOf,
-} from "../../../meta/testing/deletion-world.ts";
-import { brokenInvariants } from "../../../meta/testing/invariants.ts";
-import type { MetaWorld, TestManifest } from "../../../meta/testing/meta-world.ts";
+} from "../../../base/meta/testing/deletion-world.ts";
+import { brokenInvariants } from "../../../base/meta/testing/invariants.ts";
+import type { MetaWorld, TestManifest } from "../../../base/meta/testing/meta-world.ts";
 import {
   nowMs,
   pushImage,
@@ -29,8 +25,12 @@ import {
   uploadBlobs,
   value,
   withMeta,
-} from "../../../meta/testing/meta-world.ts";
-import { deleteRepository } from "../../projects/repository-deletion.store.ts";
+} from "../../../base/meta/testing/meta-world.ts";
+import { findBlob } from "../../blobs/blob-links.ts";
+import { pushTagsMax } from "../../manifests/manifest-push.ts";
+import { listManifests, statManifest } from "../../manifests/manifests.ts";
+import { deleteRepository } from "../../repositories/repository-deletion.store.ts";
+import { listTagsOf } from "../../tags/tags.ts";
 import { createArtifactContent } from "../artifact-content.ts";
 import { deleteArtifact } from "../deletion/artifact-removal.store.ts";
 import { copyArtifact } from "./artifact-copy.api.ts";

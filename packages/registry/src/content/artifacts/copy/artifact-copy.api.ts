@@ -6,25 +6,25 @@ import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { Digest, Manifest, RepositoryName, Tag } from "@sampan/oci/model";
-import { type BlobMountFailure, findBlob, mountBlob } from "../../../content/blobs/blob-links.ts";
-import { readContents } from "../../../content/manifests/batch-lookups.ts";
+import type { CommitFailure } from "../../../base/meta/outcome.ts";
+import { snapshotPerRead, withSnapshot } from "../../../base/meta/snapshot.ts";
+import { type BlobMountFailure, findBlob, mountBlob } from "../../blobs/blob-links.ts";
+import { readContents } from "../../manifests/batch-lookups.ts";
 import {
   type ManifestContent,
   manifestOutlines,
   outlineOf,
-} from "../../../content/manifests/content-records.ts";
-import type { ManifestPushFailure } from "../../../content/manifests/manifest-push.ts";
-import { pushTagsMax, putManifest } from "../../../content/manifests/manifest-push.ts";
-import type { ListedManifest } from "../../../content/manifests/manifests.ts";
-import { findListedManifest, statManifest } from "../../../content/manifests/manifests.ts";
+} from "../../manifests/content-records.ts";
+import type { ManifestPushFailure } from "../../manifests/manifest-push.ts";
+import { pushTagsMax, putManifest } from "../../manifests/manifest-push.ts";
+import type { ListedManifest } from "../../manifests/manifests.ts";
+import { findListedManifest, statManifest } from "../../manifests/manifests.ts";
 import {
   finishDeletion,
   isBeingDeleted,
   withReleasedQuota,
-} from "../../../content/repositories/repository-removal.ts";
-import { accessoryTagsOf } from "../../../content/tags/accessory-tags.ts";
-import type { CommitFailure } from "../../../meta/outcome.ts";
-import { snapshotPerRead, withSnapshot } from "../../../meta/snapshot.ts";
+} from "../../repositories/repository-removal.ts";
+import { accessoryTagsOf } from "../../tags/accessory-tags.ts";
 import type { ArtifactContent } from "../artifact-content.store.ts";
 import { referrersOf, tagsOf } from "../deletion/dependants.store.ts";
 

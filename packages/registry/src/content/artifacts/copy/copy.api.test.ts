@@ -1,9 +1,9 @@
 // Artifact copies and their permissions over HTTP.
 
 import assert from "node:assert/strict";
-import type { ProjectName } from "../../../core/project-name.ts";
-import { check, codeOf } from "../../../management/testing/api-world.ts";
-import { pushImage, repository, testImage } from "../../../meta/testing/meta-world.ts";
+import { check, codeOf } from "../../../access/api/testing/api-world.ts";
+import type { ProjectName } from "../../../base/core/project-name.ts";
+import { pushImage, repository, testImage } from "../../../base/meta/testing/meta-world.ts";
 import { setQuota } from "../../quotas/quotas.store.ts";
 
 const copies = "/api/v2.0/projects/library/repositories/copies%252Fapp/artifacts";

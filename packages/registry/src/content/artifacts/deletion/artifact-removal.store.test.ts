@@ -2,9 +2,8 @@
 
 import assert from "node:assert/strict";
 import test from "node:test";
-import { listManifests } from "../../../content/manifests/manifests.ts";
-import { brokenInvariants } from "../../../meta/testing/invariants.ts";
-import type { MetaWorld, TestManifest } from "../../../meta/testing/meta-world.ts";
+import { brokenInvariants } from "../../../base/meta/testing/invariants.ts";
+import type { MetaWorld, TestManifest } from "../../../base/meta/testing/meta-world.ts";
 import {
   failure,
   nowMs,
@@ -16,7 +15,8 @@ import {
   undeterminedOnce,
   value,
   withMeta,
-} from "../../../meta/testing/meta-world.ts";
+} from "../../../base/meta/testing/meta-world.ts";
+import { listManifests } from "../../manifests/manifests.ts";
 import { deleteArtifact } from "./artifact-removal.store.ts";
 
 const app = repository("library/app");

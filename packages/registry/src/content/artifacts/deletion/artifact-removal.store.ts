@@ -15,36 +15,33 @@ import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import type { Key, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import { type DeletionOrigin, pendingDeletions } from "../../../content/gc/tables.ts";
-import { workQueue } from "../../../content/gc/work-queue.ts";
-import { isChild, listParents } from "../../../content/manifests/artifact-visibility.ts";
-import type { Outline } from "../../../content/manifests/content-records.ts";
-import { findOrigin } from "../../../content/manifests/lazy-copies.ts";
-import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
-import { manifestLinks } from "../../../content/manifests/manifest-records.ts";
-import type { ManifestDeletionFailure } from "../../../content/manifests/manifest-removal.ts";
-import {
-  deleteManifestUnless,
-  deleteTagUnless,
-} from "../../../content/manifests/manifest-removal.ts";
-import { lastPushMs } from "../../../content/manifests/repeated-pushes.ts";
-import { type Salvaged, salvageManifest } from "../../../content/manifests/salvage.ts";
-import {
-  accessoryTagsOf,
-  forgetFormerAccessory,
-  recordFormerAccessory,
-} from "../../../content/tags/accessory-tags.ts";
-import { listTagsOf } from "../../../content/tags/tags.ts";
-import { type CommitFailure, isStoreFailure, runTransaction } from "../../../meta/outcome.ts";
-import { ignoreUnreadable } from "../../../meta/record-bytes.ts";
-import { snapshotPerRead } from "../../../meta/snapshot.ts";
+import { type CommitFailure, isStoreFailure, runTransaction } from "../../../base/meta/outcome.ts";
+import { ignoreUnreadable } from "../../../base/meta/record-bytes.ts";
+import { snapshotPerRead } from "../../../base/meta/snapshot.ts";
 import { markNow } from "../../gc/mark-phase.store.ts";
+import { type DeletionOrigin, pendingDeletions } from "../../gc/tables.ts";
 import { isManifestNeeded } from "../../gc/untagged.store.ts";
+import { workQueue } from "../../gc/work-queue.ts";
 import {
   type ImmutableTags,
   readImmutableTags,
   type TagImmutable,
 } from "../../immutability/immutable-tags.store.ts";
+import { isChild, listParents } from "../../manifests/artifact-visibility.ts";
+import type { Outline } from "../../manifests/content-records.ts";
+import { findOrigin } from "../../manifests/lazy-copies.ts";
+import type { ManifestOf } from "../../manifests/manifest-records.ts";
+import { manifestLinks } from "../../manifests/manifest-records.ts";
+import type { ManifestDeletionFailure } from "../../manifests/manifest-removal.ts";
+import { deleteManifestUnless, deleteTagUnless } from "../../manifests/manifest-removal.ts";
+import { lastPushMs } from "../../manifests/repeated-pushes.ts";
+import { type Salvaged, salvageManifest } from "../../manifests/salvage.ts";
+import {
+  accessoryTagsOf,
+  forgetFormerAccessory,
+  recordFormerAccessory,
+} from "../../tags/accessory-tags.ts";
+import { listTagsOf } from "../../tags/tags.ts";
 import { hasTrash } from "../../trash/entries/capture.store.ts";
 import { auditPurge } from "../../trash/entries/purge.store.ts";
 import {

@@ -2,9 +2,9 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
-import { statManifest } from "../../../content/manifests/manifests.ts";
-import { addBlobSizes } from "../../retention/freed-bytes.store.ts";
+import type { ManifestOf } from "../../manifests/manifest-records.ts";
+import { statManifest } from "../../manifests/manifests.ts";
+import { addBlobSizes } from "../candidates/freed-bytes.store.ts";
 import { nothingRemoved, planDeletion } from "./dependants.store.ts";
 
 /** Returns the most that the deletion can free, or null if the artifact is gone. */

@@ -5,11 +5,7 @@ import test from "node:test";
 import { IoError } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import { mediaTypes } from "@sampan/oci/model";
-import { createMemoryBlobs } from "../../../blobs/memory.ts";
-import { blobRecords } from "../../../content/blobs/blob-records.ts";
-import { putManifest } from "../../../content/manifests/manifest-push.ts";
-import { listManifests, statManifest } from "../../../content/manifests/manifests.ts";
-import { listReferrers } from "../../../content/manifests/referrers.ts";
+import { createMemoryBlobs } from "../../../base/blobs/memory.ts";
 import {
   app,
   by,
@@ -20,9 +16,9 @@ import {
   manifestOf,
   team,
   usedBytes,
-} from "../../../meta/testing/deletion-world.ts";
-import { entriesOf } from "../../../meta/testing/invariants.ts";
-import type { MetaWorld, TestManifest } from "../../../meta/testing/meta-world.ts";
+} from "../../../base/meta/testing/deletion-world.ts";
+import { entriesOf } from "../../../base/meta/testing/invariants.ts";
+import type { MetaWorld, TestManifest } from "../../../base/meta/testing/meta-world.ts";
 import {
   failure,
   location,
@@ -36,12 +32,16 @@ import {
   undeterminedOnce,
   value,
   withMeta,
-} from "../../../meta/testing/meta-world.ts";
+} from "../../../base/meta/testing/meta-world.ts";
+import { createProject } from "../../../projects/lifecycle/project-creation.store.ts";
+import { blobRecords } from "../../blobs/blob-records.ts";
 import { createCollector } from "../../gc/collect.job.ts";
 import { deleteUntagged, estimateUntagged } from "../../gc/untagged.ts";
 import { createImmutableRule } from "../../immutability/immutable-tags.store.ts";
-import { createProject } from "../../projects/project-creation.store.ts";
-import { deleteRepository } from "../../projects/repository-deletion.store.ts";
+import { putManifest } from "../../manifests/manifest-push.ts";
+import { listManifests, statManifest } from "../../manifests/manifests.ts";
+import { listReferrers } from "../../manifests/referrers.ts";
+import { deleteRepository } from "../../repositories/repository-deletion.store.ts";
 import { accessoriesMax } from "../accessories/accessories.store.ts";
 import { deleteArtifact } from "./artifact-removal.store.ts";
 

@@ -3,20 +3,20 @@
 
 import type { Range, Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import { formerAccessories } from "../../../content/gc/tables.ts";
-import { hasTag } from "../../../content/manifests/artifact-visibility.ts";
-import { manifestOutlines } from "../../../content/manifests/content-records.ts";
-import { copyOrigins, findCopy, isGenerated } from "../../../content/manifests/lazy-copies.ts";
-import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
-import { manifestLinks, referrerRecords } from "../../../content/manifests/manifest-records.ts";
-import { lastPushMs } from "../../../content/manifests/repeated-pushes.ts";
-import { salvageManifest } from "../../../content/manifests/salvage.ts";
-import { accessoryTagsOf } from "../../../content/tags/accessory-tags.ts";
-import { manifestTags } from "../../../content/tags/tag-times.ts";
-import { readBatch } from "../../../meta/batch.ts";
-import { scanPages } from "../../../meta/scan-pages.ts";
-import { oneSnapshot, type Read } from "../../../meta/snapshot.ts";
+import { readBatch } from "../../../base/meta/batch.ts";
+import { scanPages } from "../../../base/meta/scan-pages.ts";
+import { oneSnapshot, type Read } from "../../../base/meta/snapshot.ts";
+import { formerAccessories } from "../../gc/tables.ts";
 import { hasParent, type ManifestSet, manifestName } from "../../gc/untagged.store.ts";
+import { hasTag } from "../../manifests/artifact-visibility.ts";
+import { manifestOutlines } from "../../manifests/content-records.ts";
+import { copyOrigins, findCopy, isGenerated } from "../../manifests/lazy-copies.ts";
+import type { ManifestOf } from "../../manifests/manifest-records.ts";
+import { manifestLinks, referrerRecords } from "../../manifests/manifest-records.ts";
+import { lastPushMs } from "../../manifests/repeated-pushes.ts";
+import { salvageManifest } from "../../manifests/salvage.ts";
+import { accessoryTagsOf } from "../../tags/accessory-tags.ts";
+import { manifestTags } from "../../tags/tag-times.ts";
 
 /**
  * How a manifest depends on the deleted one: it is an entry of that index, has it as `subject`, has or

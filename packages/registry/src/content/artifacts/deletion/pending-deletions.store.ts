@@ -1,12 +1,8 @@
 // Reads the deletions that are not finished, also those whose record is unreadable.
 
 import type { Reader } from "@sampan/kv/txn";
-import {
-  type PendingRecord,
-  pendingDeletions,
-  unknownDeletion,
-} from "../../../content/gc/tables.ts";
-import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
+import { type PendingRecord, pendingDeletions, unknownDeletion } from "../../gc/tables.ts";
+import type { ManifestOf } from "../../manifests/manifest-records.ts";
 
 export interface PendingDeletion extends ManifestOf, PendingRecord {}
 

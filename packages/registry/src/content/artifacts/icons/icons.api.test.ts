@@ -1,7 +1,7 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { inflateSync } from "node:zlib";
-import { check, codeOf } from "../../../management/testing/api-world.ts";
-import { pushImage, repository, testImage } from "../../../meta/testing/meta-world.ts";
+import { check, codeOf } from "../../../access/api/testing/api-world.ts";
+import { pushImage, repository, testImage } from "../../../base/meta/testing/meta-world.ts";
 
 check("an artifact's icon is a PNG of 50 by 50 pixels", async ({ call, store }) => {
   await pushImage(store, repository("library/app"), testImage("one"), ["v1"]);

@@ -1,9 +1,9 @@
 // The route that returns the picture for the `icon` digest of an artifact.
 
 import { crc32, deflateSync } from "node:zlib";
-import { failed } from "../../../management/failure.ts";
-import { reply, route } from "../../../management/route.ts";
-import { pathParams } from "../../../schema/api.ts";
+import { failed } from "../../../access/api/failure.ts";
+import { reply, route } from "../../../access/api/route.ts";
+import { pathParams } from "../../../base/schema/api.ts";
 import { findIcon, type Icon } from "./icons.core.ts";
 
 const iconParams = pathParams({ digest: { type: "string", maxLength: 255 } });

@@ -1,12 +1,12 @@
 // Answers the sorts and filters of artifacts from ordered rows, where those are exact.
 
 import type { Snapshot } from "@sampan/kv/txn";
-import { hasTag } from "../../../content/manifests/artifact-visibility.ts";
-import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
-import type { FormatCache } from "../../../content/manifests/model-formats.ts";
-import { type Artifact, readArtifacts } from "../../../content/manifests/push-times.ts";
-import { boundsOf, type Condition } from "../../../management/filter.ts";
-import type { IndexRequest, Page } from "../../../management/listing.ts";
+import { boundsOf, type Condition } from "../../../access/api/filter.ts";
+import type { IndexRequest, Page } from "../../../access/api/listing.ts";
+import { hasTag } from "../../manifests/artifact-visibility.ts";
+import type { ManifestOf } from "../../manifests/manifest-records.ts";
+import type { FormatCache } from "../../manifests/model-formats.ts";
+import { type Artifact, readArtifacts } from "../../manifests/push-times.ts";
 import { pullTimes } from "../../pulls/tables.store.ts";
 import type { ArtifactScope } from "../artifact-scan.store.ts";
 import type { ListIndex } from "./list-index.job.ts";

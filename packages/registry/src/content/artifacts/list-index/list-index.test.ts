@@ -3,20 +3,13 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import type { Key, Snapshot, Store } from "@sampan/kv/txn";
-import { createMemoryBlobs } from "../../../blobs/memory.ts";
-import { overriding } from "../../../blobs/overriding.ts";
-import { hiddenChildrenMax } from "../../../content/manifests/artifact-visibility.ts";
-import { pushTimeRows, sizeRows } from "../../../content/manifests/list-rows.ts";
-import { putManifest } from "../../../content/manifests/manifest-push.ts";
-import { tagRecords } from "../../../content/manifests/manifest-records.ts";
-import { deleteManifest, deleteTag } from "../../../content/manifests/manifest-removal.ts";
-import { createTag } from "../../../content/tags/tag-creation.ts";
-import { scanTimedTags, type TimedTag } from "../../../content/tags/tags.ts";
-import type { ProjectName } from "../../../core/project-name.ts";
-import { listed } from "../../../management/listing.ts";
-import { featurePrefix } from "../../../meta/keys.ts";
-import { runLoops } from "../../../meta/loop-runner.ts";
-import { brokenInvariants, entriesOf } from "../../../meta/testing/invariants.ts";
+import { listed } from "../../../access/api/listing.ts";
+import { createMemoryBlobs } from "../../../base/blobs/memory.ts";
+import { overriding } from "../../../base/blobs/overriding.ts";
+import type { ProjectName } from "../../../base/core/project-name.ts";
+import { featurePrefix } from "../../../base/meta/keys.ts";
+import { runLoops } from "../../../base/meta/loop-runner.ts";
+import { brokenInvariants, entriesOf } from "../../../base/meta/testing/invariants.ts";
 import {
   type MetaWorld,
   nowMs,
@@ -31,12 +24,19 @@ import {
   uploadBlobs,
   value,
   withMeta,
-} from "../../../meta/testing/meta-world.ts";
-import { deferredMigrations } from "../../../migrations/list.store.ts";
-import { doneMigrations, runMigrations } from "../../../migrations/migration.store.ts";
-import { listFewVersions, pagePaths } from "../../charts/listing.store.ts";
+} from "../../../base/meta/testing/meta-world.ts";
+import { listFewVersions, pagePaths } from "../../../delivery/charts/listing.store.ts";
+import { deferredMigrations } from "../../../operation/migrations/list.store.ts";
+import { doneMigrations, runMigrations } from "../../../operation/migrations/migration.store.ts";
+import { createStoreCheck } from "../../../operation/storage/check.ts";
+import { hiddenChildrenMax } from "../../manifests/artifact-visibility.ts";
+import { pushTimeRows, sizeRows } from "../../manifests/list-rows.ts";
+import { putManifest } from "../../manifests/manifest-push.ts";
+import { tagRecords } from "../../manifests/manifest-records.ts";
+import { deleteManifest, deleteTag } from "../../manifests/manifest-removal.ts";
 import { addPulls } from "../../pulls/pulls.store.ts";
-import { createStoreCheck } from "../../storage/check.ts";
+import { createTag } from "../../tags/tag-creation.ts";
+import { scanTimedTags, type TimedTag } from "../../tags/tags.ts";
 import { artifactsOf } from "../artifact-listing.api.ts";
 import type { ArtifactScope } from "../artifact-scan.store.ts";
 import { createListIndex } from "./list-index.job.ts";

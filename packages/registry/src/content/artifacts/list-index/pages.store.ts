@@ -2,15 +2,15 @@
 // pull time. The rows are in descending order. Ties are in the same order in both directions, as in a scan.
 
 import type { Key, Range, Snapshot } from "@sampan/kv/txn";
+import { keyAfter } from "../../../base/meta/keys.ts";
 import {
   type Order,
   orderRows,
   projectPushTimeRows,
   pushTimeRows,
   untaggedRows,
-} from "../../../content/manifests/list-rows.ts";
-import type { PushTime } from "../../../content/manifests/push-times.ts";
-import { keyAfter } from "../../../meta/keys.ts";
+} from "../../manifests/list-rows.ts";
+import type { PushTime } from "../../manifests/push-times.ts";
 import type { ArtifactScope } from "../artifact-scan.store.ts";
 
 export type OrderedField = Order | "push_time";

@@ -3,7 +3,12 @@
 import { IoError, ok } from "@sampan/env";
 import type { Key, Range, Reader, Snapshot, Store, Transaction } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { hasTag } from "../../../content/manifests/artifact-visibility.ts";
+import type { ProjectName } from "../../../base/core/project-name.ts";
+import { inProject } from "../../../base/meta/keys.ts";
+import { runTransaction } from "../../../base/meta/outcome.ts";
+import { scanPages } from "../../../base/meta/scan-pages.ts";
+import { snapshotPerRead, withSnapshot } from "../../../base/meta/snapshot.ts";
+import { hasTag } from "../../manifests/artifact-visibility.ts";
 import {
   chartRows,
   isChart,
@@ -18,19 +23,14 @@ import {
   putChartRow,
   putListRows,
   untaggedRows,
-} from "../../../content/manifests/list-rows.ts";
-import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
-import { manifestLinks, tagRecords } from "../../../content/manifests/manifest-records.ts";
-import { readListed } from "../../../content/manifests/push-times.ts";
-import { findAnyTags } from "../../../content/manifests/salvage.ts";
-import { listRepositoryNames } from "../../../content/repositories/repositories.ts";
-import { hasDigestName, isTagShown, tagRows } from "../../../content/tags/tag-rows.ts";
-import type { ProjectName } from "../../../core/project-name.ts";
-import { inProject } from "../../../meta/keys.ts";
-import { runTransaction } from "../../../meta/outcome.ts";
-import { scanPages } from "../../../meta/scan-pages.ts";
-import { snapshotPerRead, withSnapshot } from "../../../meta/snapshot.ts";
+} from "../../manifests/list-rows.ts";
+import type { ManifestOf } from "../../manifests/manifest-records.ts";
+import { manifestLinks, tagRecords } from "../../manifests/manifest-records.ts";
+import { readListed } from "../../manifests/push-times.ts";
+import { findAnyTags } from "../../manifests/salvage.ts";
 import { pullTimes } from "../../pulls/tables.store.ts";
+import { listRepositoryNames } from "../../repositories/repositories.ts";
+import { hasDigestName, isTagShown, tagRows } from "../../tags/tag-rows.ts";
 import { type ArtifactScope, visitTags } from "../artifact-scan.store.ts";
 
 const totalOnly = { skip: 0, limit: 0 } as const;

@@ -2,11 +2,11 @@
 
 import type { Snapshot } from "@sampan/kv/txn";
 import type { RepositoryName, Tag } from "@sampan/oci/model";
-import { findAnyTags } from "../../../content/manifests/salvage.ts";
-import { type TagRow, tagRows } from "../../../content/tags/tag-rows.ts";
-import { manifestTags } from "../../../content/tags/tag-times.ts";
-import { type TimedTag, timedTags } from "../../../content/tags/tags.ts";
-import type { Page } from "../../../management/sorted-page.ts";
+import type { Page } from "../../../access/api/sorted-page.ts";
+import { findAnyTags } from "../../manifests/salvage.ts";
+import { type TagRow, tagRows } from "../../tags/tag-rows.ts";
+import { manifestTags } from "../../tags/tag-times.ts";
+import { type TimedTag, timedTags } from "../../tags/tags.ts";
 import type { ListIndex } from "./list-index.job.ts";
 
 /** The most tags with one push time that are sorted for a page. */

@@ -5,13 +5,13 @@
 import { type Env, isDueAt, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { listRepositories, type Repository } from "../../../content/repositories/repositories.ts";
-import { findCursor } from "../../../events/cursors.ts";
-import { keyAfter, underAfter } from "../../../meta/keys.ts";
-import { type Fail, type Loop, longRounds, loop, type Next } from "../../../meta/loop.ts";
-import { runTransaction } from "../../../meta/outcome.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
-import { isReadOnly } from "../../configuration/configuration.store.ts";
+import { findCursor } from "../../../base/events/cursors.ts";
+import { keyAfter, underAfter } from "../../../base/meta/keys.ts";
+import { type Fail, type Loop, longRounds, loop, type Next } from "../../../base/meta/loop.ts";
+import { runTransaction } from "../../../base/meta/outcome.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { isReadOnly } from "../../../base/settings/system/configuration.store.ts";
+import { listRepositories, type Repository } from "../../repositories/repositories.ts";
 import {
   countManifests,
   measuredSizes,

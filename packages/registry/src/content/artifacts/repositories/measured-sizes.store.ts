@@ -5,10 +5,10 @@
 
 import type { Reader, Snapshot } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { manifestLinks } from "../../../content/manifests/manifest-records.ts";
-import type { Repository } from "../../../content/repositories/repositories.ts";
-import { repository } from "../../../meta/key-formats.ts";
-import { json, table } from "../../../meta/table.ts";
+import { repository } from "../../../base/meta/key-formats.ts";
+import { json, table } from "../../../base/meta/table.ts";
+import { manifestLinks } from "../../manifests/manifest-records.ts";
+import type { Repository } from "../../repositories/repositories.ts";
 import { readUpdateTimes } from "./update-times.store.ts";
 
 export interface MeasuredSize {

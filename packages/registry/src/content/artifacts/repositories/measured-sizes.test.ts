@@ -1,20 +1,20 @@
 import { deepEqual, equal } from "node:assert/strict";
-import { basic } from "../../../auth/testing/auth-world.ts";
-import { listRepositories } from "../../../content/repositories/repositories.ts";
-import { finishDeletion } from "../../../content/repositories/repository-removal.ts";
-import { putCursor } from "../../../events/cursors.ts";
-import { outboxRows } from "../../../events/tables.ts";
-import { type Api, check } from "../../../management/testing/api-world.ts";
-import { runRound } from "../../../meta/loop-runner.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
+import { type Api, check } from "../../../access/api/testing/api-world.ts";
+import { basic } from "../../../access/auth/testing/auth-world.ts";
+import { putCursor } from "../../../base/events/cursors.ts";
+import { outboxRows } from "../../../base/events/tables.ts";
+import { runRound } from "../../../base/meta/loop-runner.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
 import {
   digestOf,
   pushImage,
   repository,
   testImage,
   uploadBlobs,
-} from "../../../meta/testing/meta-world.ts";
-import type { ApiRepository } from "../../../schema/index.ts";
+} from "../../../base/meta/testing/meta-world.ts";
+import type { ApiRepository } from "../../../base/schema/index.ts";
+import { listRepositories } from "../../repositories/repositories.ts";
+import { finishDeletion } from "../../repositories/repository-removal.ts";
 import { createSizeMeasurer } from "./measured-sizes.job.ts";
 import { measuredSizes } from "./measured-sizes.store.ts";
 import { updateTimesConsumer } from "./update-times.store.ts";

@@ -1,15 +1,12 @@
 // The repository routes. Lists cover one project, or all projects that the caller may see.
 
 import type { Snapshot } from "@sampan/kv/txn";
-import { actorOf, type Identity } from "../../../auth/auth.ts";
-import { isAdmin } from "../../../auth/permissions/permissions.ts";
-import { type ReachableProject, seenProjects } from "../../../auth/permissions/visible-projects.ts";
-import { commitFailed, failed, tagImmutable } from "../../../management/failure.ts";
-import { jsonList, jsonTexts } from "../../../management/json-list.ts";
-import { listed } from "../../../management/listing.ts";
-import { numberOf } from "../../../management/number.ts";
-import { type PageQuery, pagedReply, pageQuery } from "../../../management/paging.ts";
-import type { ApiReply, ApiRequest, Audit, Context, ListReply } from "../../../management/route.ts";
+import { commitFailed, failed, tagImmutable } from "../../../access/api/failure.ts";
+import { jsonList, jsonTexts } from "../../../access/api/json-list.ts";
+import { listed } from "../../../access/api/listing.ts";
+import { numberOf } from "../../../access/api/number.ts";
+import { type PageQuery, pagedReply, pageQuery } from "../../../access/api/paging.ts";
+import type { ApiReply, ApiRequest, Audit, Context, ListReply } from "../../../access/api/route.ts";
 import {
   projectIn,
   projectParams,
@@ -17,12 +14,18 @@ import {
   read,
   reply,
   route,
-} from "../../../management/route.ts";
-import { isoTime } from "../../../management/time.ts";
-import type { ApiPurged, ApiRepository } from "../../../schema/index.ts";
-import { arrayOf, repositorySchema, repositoryUpdateSchema } from "../../../schema/index.ts";
-import { purgedSchema } from "../../../schema/trash.ts";
-import { startRepositoryDeletion } from "../../projects/repository-deletions.job.ts";
+} from "../../../access/api/route.ts";
+import { actorOf, type Identity } from "../../../access/auth/auth.ts";
+import { isAdmin } from "../../../access/auth/permissions/permissions.ts";
+import {
+  type ReachableProject,
+  seenProjects,
+} from "../../../access/auth/permissions/visible-projects.ts";
+import type { ApiPurged, ApiRepository } from "../../../base/schema/index.ts";
+import { arrayOf, repositorySchema, repositoryUpdateSchema } from "../../../base/schema/index.ts";
+import { isoTime } from "../../../base/schema/time.ts";
+import { purgedSchema } from "../../../base/schema/trash.ts";
+import { startRepositoryDeletion } from "../../repositories/repository-deletions.job.ts";
 import { pathOf } from "../../trash/entries/keys.store.ts";
 import {
   blobsIn,

@@ -4,15 +4,15 @@ import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
+import { projectOf } from "../../../base/core/project-name.ts";
+import { createOutbox } from "../../../base/events/outbox.ts";
+import type { CommitFailure } from "../../../base/meta/outcome.ts";
+import { runTransaction } from "../../../base/meta/outcome.ts";
 import {
   findRepository,
   repositoryDescriptions,
   repositoryRecords,
-} from "../../../content/repositories/repositories.ts";
-import { projectOf } from "../../../core/project-name.ts";
-import { createOutbox } from "../../../events/outbox.ts";
-import type { CommitFailure } from "../../../meta/outcome.ts";
-import { runTransaction } from "../../../meta/outcome.ts";
+} from "../../repositories/repositories.ts";
 
 /** In the order of `repositories`; an empty string if there is no description. */
 export async function readDescriptions(

@@ -2,20 +2,20 @@
 
 import type { Snapshot } from "@sampan/kv/txn";
 import { parseDigest } from "@sampan/oci/model";
-import { listBlobRepositories } from "../../../content/blobs/blob-links.ts";
-import { countPushes } from "../../../content/manifests/push-times.ts";
+import { batchesOf, type Listing } from "../../../access/api/listing.ts";
+import { numberOf } from "../../../access/api/number.ts";
+import { type ProjectName, projectOf } from "../../../base/core/project-name.ts";
+import { findProjects } from "../../../base/settings/projects/projects.store.ts";
+import { listBlobRepositories } from "../../blobs/blob-links.ts";
+import { countPushes } from "../../manifests/push-times.ts";
+import { readPullCounts } from "../../pulls/pulls.store.ts";
 import {
   type FilteredProject,
   findRepository,
   listRepositories,
   pageRepositories,
   type Repository,
-} from "../../../content/repositories/repositories.ts";
-import { type ProjectName, projectOf } from "../../../core/project-name.ts";
-import { batchesOf, type Listing } from "../../../management/listing.ts";
-import { numberOf } from "../../../management/number.ts";
-import { findProjects } from "../../projects/projects.store.ts";
-import { readPullCounts } from "../../pulls/pulls.store.ts";
+} from "../../repositories/repositories.ts";
 import type { SizeState } from "./measured-sizes.store.ts";
 import { readDescriptions } from "./repository-descriptions.store.ts";
 import { readUpdateTimes } from "./update-times.store.ts";

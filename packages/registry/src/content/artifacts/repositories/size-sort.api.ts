@@ -1,16 +1,16 @@
 // Supplies the stored sizes to a list of repositories that is sorted by size.
 
 import type { Reader } from "@sampan/kv/txn";
-import { allowedRepositories } from "../../../auth/permissions/permissions.ts";
-import type { ReachableProject } from "../../../auth/permissions/visible-projects.ts";
-import type { Repository } from "../../../content/repositories/repositories.ts";
-import { type ProjectName, projectOf } from "../../../core/project-name.ts";
-import type { RepositoryFilter } from "../../../core/repository-limit.ts";
-import { parseSortKeys } from "../../../management/filter.ts";
-import type { PageQuery } from "../../../management/paging.ts";
-import type { ApiRequest } from "../../../management/route.ts";
-import { isoTime } from "../../../management/time.ts";
-import type { ApiRepository } from "../../../schema/index.ts";
+import { parseSortKeys } from "../../../access/api/filter.ts";
+import type { PageQuery } from "../../../access/api/paging.ts";
+import type { ApiRequest } from "../../../access/api/route.ts";
+import { allowedRepositories } from "../../../access/auth/permissions/permissions.ts";
+import type { ReachableProject } from "../../../access/auth/permissions/visible-projects.ts";
+import { type ProjectName, projectOf } from "../../../base/core/project-name.ts";
+import type { RepositoryFilter } from "../../../base/core/repository-limit.ts";
+import type { ApiRepository } from "../../../base/schema/index.ts";
+import { isoTime } from "../../../base/schema/time.ts";
+import type { Repository } from "../../repositories/repositories.ts";
 import type { SizeMeasurer } from "./measured-sizes.job.ts";
 import { readSizeStates, type SizeState } from "./measured-sizes.store.ts";
 import type { SizeSort } from "./repository-listing.api.ts";

@@ -2,11 +2,11 @@
 
 import { parseDigest } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
-import { allowedRepositories } from "../../../auth/permissions/permissions.ts";
-import { failed } from "../../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context } from "../../../management/route.ts";
-import { read, reply, route } from "../../../management/route.ts";
-import { type ApiRepositorySize, repositorySizeSchema } from "../../../schema/index.ts";
+import { failed } from "../../../access/api/failure.ts";
+import type { ApiReply, ApiRequest, Context } from "../../../access/api/route.ts";
+import { read, reply, route } from "../../../access/api/route.ts";
+import { allowedRepositories } from "../../../access/auth/permissions/permissions.ts";
+import { type ApiRepositorySize, repositorySizeSchema } from "../../../base/schema/index.ts";
 import {
   type RepositoryParams,
   repositoryParams,

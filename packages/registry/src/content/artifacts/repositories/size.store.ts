@@ -3,10 +3,10 @@
 
 import type { Range, Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { locateBlobs } from "../../../content/manifests/batch-lookups.ts";
-import { describeManifest, manifestLinks } from "../../../content/manifests/manifest-records.ts";
-import { blobLinks, referenceRows, referencesFrom } from "../../../content/references.ts";
-import { hasRows } from "../../../meta/table-scans.ts";
+import { hasRows } from "../../../base/meta/table-scans.ts";
+import { locateBlobs } from "../../manifests/batch-lookups.ts";
+import { describeManifest, manifestLinks } from "../../manifests/manifest-records.ts";
+import { blobLinks, referenceRows, referencesFrom } from "../../references.ts";
 import { holdersPrefix } from "../../trash/entries/keys.store.ts";
 
 /** Bytes, by what else uses them: nothing, only entries of the recycle bin, or another repository. */

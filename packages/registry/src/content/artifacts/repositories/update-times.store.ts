@@ -3,12 +3,12 @@
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { findRepository } from "../../../content/repositories/repositories.ts";
-import type { EventConsumer } from "../../../events/consumer.ts";
-import type { LogEvent } from "../../../events/event.ts";
-import { repository } from "../../../meta/key-formats.ts";
-import { table } from "../../../meta/table.ts";
-import { varint } from "../../../meta/value-formats.ts";
+import type { EventConsumer } from "../../../base/events/consumer.ts";
+import type { LogEvent } from "../../../base/events/event.ts";
+import { repository } from "../../../base/meta/key-formats.ts";
+import { table } from "../../../base/meta/table.ts";
+import { varint } from "../../../base/meta/value-formats.ts";
+import { findRepository } from "../../repositories/repositories.ts";
 
 export const updateTimes = table({
   prefix: ["repositories", 1],

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { mediaTypes } from "@sampan/oci/model";
-import { outboxRows } from "../../../events/tables.ts";
-import { type Api, check } from "../../../management/testing/api-world.ts";
-import { app, pushContent } from "../../../management/testing/content.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
+import { type Api, check } from "../../../access/api/testing/api-world.ts";
+import { app, pushContent } from "../../../access/api/testing/content.ts";
+import { outboxRows } from "../../../base/events/tables.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
 import { readUpdateTimes, updateTimesConsumer } from "./update-times.store.ts";
 
 const path = "/api/v2.0/projects/library/repositories/app";

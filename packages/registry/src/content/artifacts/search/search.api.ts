@@ -2,20 +2,20 @@
 
 import { Semaphore } from "@sampan/env/async";
 import type { XStatic } from "typebox/schema";
-import { isAdmin } from "../../../auth/permissions/permissions.ts";
-import { reachableProjects } from "../../../auth/permissions/visible-projects.ts";
-import { describedManifests } from "../../../content/manifests/manifest-records.ts";
-import { listTagsOf } from "../../../content/tags/tags.ts";
-import { failed } from "../../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context } from "../../../management/route.ts";
-import { read, reply, route } from "../../../management/route.ts";
-import { isoTime } from "../../../management/time.ts";
+import { failed } from "../../../access/api/failure.ts";
+import type { ApiReply, ApiRequest, Context } from "../../../access/api/route.ts";
+import { read, reply, route } from "../../../access/api/route.ts";
+import { isAdmin } from "../../../access/auth/permissions/permissions.ts";
+import { reachableProjects } from "../../../access/auth/permissions/visible-projects.ts";
 import {
   type ApiArtifactSearch,
   type ApiFoundArtifact,
   artifactSearchSchema,
   searchKinds,
-} from "../../../schema/index.ts";
+} from "../../../base/schema/index.ts";
+import { isoTime } from "../../../base/schema/time.ts";
+import { describedManifests } from "../../manifests/manifest-records.ts";
+import { listTagsOf } from "../../tags/tags.ts";
 
 const limitDefault = 100;
 const keysPerPass = 500_000;

@@ -4,17 +4,17 @@
 import type { Env } from "@sampan/env";
 import type { Range, Snapshot } from "@sampan/kv/txn";
 import { type Digest, parseTag, type RepositoryName, type Tag } from "@sampan/oci/model";
-import { type ManifestOf, tagRecords } from "../../../content/manifests/manifest-records.ts";
-import { referenceRows } from "../../../content/references.ts";
+import { bytes, keyAfter, under } from "../../../base/meta/keys.ts";
+import type { ApiFoundArtifact, SearchKind } from "../../../base/schema/index.ts";
+import { labelManifests, labelNames } from "../../labels/tables.store.ts";
+import { type ManifestOf, tagRecords } from "../../manifests/manifest-records.ts";
+import { referenceRows } from "../../references.ts";
 import {
   type FilteredProject,
   findRepository,
   repositoryRecords,
-} from "../../../content/repositories/repositories.ts";
-import { subjectOfTag } from "../../../content/tags/accessory-tags.ts";
-import { bytes, keyAfter, under } from "../../../meta/keys.ts";
-import type { ApiFoundArtifact, SearchKind } from "../../../schema/index.ts";
-import { labelManifests, labelNames } from "../../labels/tables.store.ts";
+} from "../../repositories/repositories.ts";
+import { subjectOfTag } from "../../tags/accessory-tags.ts";
 
 export interface Search {
   readonly text: string;

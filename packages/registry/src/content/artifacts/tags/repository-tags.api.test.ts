@@ -2,10 +2,10 @@
 
 import assert from "node:assert/strict";
 import { mediaTypes } from "@sampan/oci/model";
-import { scanBatch } from "../../../management/listing.ts";
-import { type Api, check } from "../../../management/testing/api-world.ts";
-import { pushContent, pushJson } from "../../../management/testing/content.ts";
-import type { ApiRepositoryTag } from "../../../schema/index.ts";
+import { scanBatch } from "../../../access/api/listing.ts";
+import { type Api, check } from "../../../access/api/testing/api-world.ts";
+import { pushContent, pushJson } from "../../../access/api/testing/content.ts";
+import type { ApiRepositoryTag } from "../../../base/schema/index.ts";
 
 const app = "/api/v2.0/projects/library/repositories/app";
 const config = (bytes: string) => ({ mediaType: mediaTypes.ociConfig, bytes });

@@ -3,25 +3,25 @@
 
 import type { Snapshot } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { type Artifact, readArtifacts } from "../../../content/manifests/push-times.ts";
-import { hasDigestName } from "../../../content/tags/tag-rows.ts";
-import { scanTimedTags, type TimedTag } from "../../../content/tags/tags.ts";
-import { failed } from "../../../management/failure.ts";
+import { failed } from "../../../access/api/failure.ts";
 import {
   type Condition,
   matcherOf,
   parseFilter,
   parseSortKeys,
-} from "../../../management/filter.ts";
-import { jsonList } from "../../../management/json-list.ts";
-import { scanBatch } from "../../../management/listing.ts";
-import { type PageQuery, pagedReply, pageQuery } from "../../../management/paging.ts";
-import type { ApiRequest, Context, Encoded, ListReply } from "../../../management/route.ts";
-import { read, route } from "../../../management/route.ts";
-import { sortedPage } from "../../../management/sorted-page.ts";
-import type { ApiArtifact, ApiRepositoryTag, ApiTag } from "../../../schema/index.ts";
-import { arrayOf, repositoryTagSchema } from "../../../schema/index.ts";
+} from "../../../access/api/filter.ts";
+import { jsonList } from "../../../access/api/json-list.ts";
+import { scanBatch } from "../../../access/api/listing.ts";
+import { type PageQuery, pagedReply, pageQuery } from "../../../access/api/paging.ts";
+import type { ApiRequest, Context, Encoded, ListReply } from "../../../access/api/route.ts";
+import { read, route } from "../../../access/api/route.ts";
+import { sortedPage } from "../../../access/api/sorted-page.ts";
+import type { ApiArtifact, ApiRepositoryTag, ApiTag } from "../../../base/schema/index.ts";
+import { arrayOf, repositoryTagSchema } from "../../../base/schema/index.ts";
 import { readImmutableTags } from "../../immutability/immutable-tags.store.ts";
+import { type Artifact, readArtifacts } from "../../manifests/push-times.ts";
+import { hasDigestName } from "../../tags/tag-rows.ts";
+import { scanTimedTags, type TimedTag } from "../../tags/tags.ts";
 import {
   type ArtifactOptions,
   artifactOptions,

@@ -1,15 +1,15 @@
 // Counts the tags that a rule's patterns match, so that its author sees what the rule applies to.
 
-import { countMatches, findRuleProblem } from "../../../content/tags/rule-matches.ts";
-import type { Selector } from "../../../core/doublestar.ts";
-import type { ApiReply, ApiRequest, Context } from "../../../management/route.ts";
-import { projectParams, read, reply, route } from "../../../management/route.ts";
+import type { ApiReply, ApiRequest, Context } from "../../../access/api/route.ts";
+import { projectParams, read, reply, route } from "../../../access/api/route.ts";
+import type { Selector } from "../../../base/core/doublestar.ts";
 import {
   type ApiRuleMatches,
   type ApiRuleMatchesQuery,
   ruleMatchesQuerySchema,
   ruleMatchesSchema,
-} from "../../../schema/index.ts";
+} from "../../../base/schema/index.ts";
+import { countMatches, findRuleProblem } from "../../tags/rule-matches.ts";
 
 const schema = { query: ruleMatchesQuerySchema, reply: ruleMatchesSchema };
 

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import type { Digest } from "@sampan/oci/model";
-import { manifestContents } from "../../../content/manifests/content-records.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { manifestContents } from "../../manifests/content-records.ts";
 import { findStored, listDamaged } from "../stored.store.ts";
 import type { VerificationDeps } from "../verification.ts";
 

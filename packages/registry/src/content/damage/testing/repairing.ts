@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import type { Key, Store } from "@sampan/kv/txn";
-import { repairRecord } from "../../damaged-records/records.store.ts";
+import { repairRecord } from "../../../operation/damaged-records/records.store.ts";
 
 export async function damageAndRepair(
   store: Store,

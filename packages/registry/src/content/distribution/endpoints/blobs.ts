@@ -18,16 +18,16 @@ import {
   type RangesRequest,
   uncountedHeader,
 } from "@sampan/oci/model";
-import type { BlobBody } from "../../blobs/blobs.ts";
-import { streamBlobBody } from "../../blobs/body-stream.ts";
+import type { BlobBody } from "../../../base/blobs/blobs.ts";
+import { streamBlobBody } from "../../../base/blobs/body-stream.ts";
+import { openSnapshot, withSnapshot } from "../../../base/meta/snapshot.ts";
 import {
   type BlobOf,
   deleteBlob as deleteBlobRecord,
   type FoundBlob,
   findBlob,
-} from "../../content/blobs/blob-links.ts";
-import { findKeptLayer } from "../../features/lazy-pull/kept-layers.store.ts";
-import { openSnapshot, withSnapshot } from "../../meta/snapshot.ts";
+} from "../../blobs/blob-links.ts";
+import { findKeptLayer } from "../../lazy-pull/kept-layers.store.ts";
 import type { DistributionContext } from "../context.ts";
 import {
   bareReply,

@@ -4,16 +4,16 @@
 
 import type { Snapshot } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import type { Identity } from "../../auth/auth.ts";
-import { isAdmin } from "../../auth/permissions/permissions.ts";
-import { reachableProjects } from "../../auth/permissions/visible-projects.ts";
+import type { Identity } from "../../../access/auth/auth.ts";
+import { isAdmin } from "../../../access/auth/permissions/permissions.ts";
+import { reachableProjects } from "../../../access/auth/permissions/visible-projects.ts";
+import type { ProjectName } from "../../../base/core/project-name.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
 import {
   type FilteredProject,
   filteredNames,
   listRepositoryNames,
-} from "../../content/repositories/repositories.ts";
-import type { ProjectName } from "../../core/project-name.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+} from "../../repositories/repositories.ts";
 import type { DistributionContext } from "../context.ts";
 import { nextLink } from "../links.ts";
 import { type Page, parsePage } from "../pages.ts";

@@ -3,10 +3,10 @@
 
 import { ok } from "@sampan/env";
 import { copyOfHeader, parseDigest } from "@sampan/oci/model";
-import { actorOf } from "../../auth/auth.ts";
-import { requestConversion } from "../../features/lazy-pull/requests.ts";
-import { lineUpForJobNumbers } from "../../jobs/executions.ts";
-import { runTransaction } from "../../meta/outcome.ts";
+import { actorOf } from "../../../access/auth/auth.ts";
+import { lineUpForJobNumbers } from "../../../base/jobs/executions.ts";
+import { runTransaction } from "../../../base/meta/outcome.ts";
+import { requestConversion } from "../../lazy-pull/requests.ts";
 import type { DistributionContext } from "../context.ts";
 import { emptyReply, failureReply, type Reply, tryAgainReply } from "../reply.ts";
 import type { Call } from "../request.ts";

@@ -2,11 +2,11 @@
 
 import { IoError } from "@sampan/env";
 import { type Digest, damagedHeader } from "@sampan/oci/model";
-import type { FoundManifest } from "../../content/manifests/manifests.ts";
-import { projectOf } from "../../core/project-name.ts";
-import { hasDamagedPart } from "../../features/storage/affected-images.store.ts";
-import { listDamagedManifests } from "../../features/storage/damage.store.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import { projectOf } from "../../../base/core/project-name.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { hasDamagedPart } from "../../damage/affected-images.store.ts";
+import { listDamagedManifests } from "../../damage/damage.store.ts";
+import type { FoundManifest } from "../../manifests/manifests.ts";
 import { mayPush } from "../authorization.ts";
 import type { DistributionContext } from "../context.ts";
 import type { Reply } from "../reply.ts";

@@ -18,19 +18,19 @@ import {
   storedDigestHeader,
   type Tag,
 } from "@sampan/oci/model";
-import { actorOf, type Need } from "../../auth/auth.ts";
-import { sourceOf } from "../../auth/event-source.ts";
-import { readBlobBody } from "../../blobs/whole-body.ts";
-import type { ManifestContent } from "../../content/manifests/content-records.ts";
+import { actorOf, type Need } from "../../../access/auth/auth.ts";
+import { sourceOf } from "../../../access/auth/event-source.ts";
+import { readBlobBody } from "../../../base/blobs/whole-body.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { quotaAdvice } from "../../lazy-pull/explanations.ts";
+import type { ManifestContent } from "../../manifests/content-records.ts";
 import {
   type ManifestPush,
   pushTagsMax,
   putManifest as putManifestRecord,
-} from "../../content/manifests/manifest-push.ts";
-import { findManifest, manifestInlineBytesMax } from "../../content/manifests/manifests.ts";
-import { agesOf, newStamp, winsByAge } from "../../content/tags/tag-ages.core.ts";
-import { quotaAdvice } from "../../features/lazy-pull/explanations.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+} from "../../manifests/manifest-push.ts";
+import { findManifest, manifestInlineBytesMax } from "../../manifests/manifests.ts";
+import { agesOf, newStamp, winsByAge } from "../../tags/tag-ages.core.ts";
 import { authFailure, callerOf } from "../authorization.ts";
 import type { DistributionContext } from "../context.ts";
 import { manifestUrl } from "../links.ts";

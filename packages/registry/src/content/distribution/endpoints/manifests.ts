@@ -16,35 +16,31 @@ import {
   tagVersionHeader,
   uncountedHeader,
 } from "@sampan/oci/model";
-import { actorOf } from "../../auth/auth.ts";
-import { sourceOf } from "../../auth/event-source.ts";
-import { scannedRepositoryOf } from "../../auth/identity.ts";
-import {
-  deleteTag,
-  type TagDeletion,
-  type TagDeletionFailure,
-} from "../../content/manifests/manifest-removal.ts";
-import {
-  type FoundManifest,
-  findManifest,
-  type ManifestStat,
-} from "../../content/manifests/manifests.ts";
-import { renewUntagged } from "../../content/manifests/repeated-pushes.ts";
-import { findRepository } from "../../content/repositories/repositories.ts";
-import { findByLazyTag } from "../../content/tags/lazy-tags.ts";
-import { recordingStore } from "../../events/recording-store.ts";
+import { actorOf } from "../../../access/auth/auth.ts";
+import { sourceOf } from "../../../access/auth/event-source.ts";
+import { scannedRepositoryOf } from "../../../access/auth/identity.ts";
+import { recordingStore } from "../../../base/events/recording-store.ts";
+import { shownAddress } from "../../../base/http/client-address.ts";
+import type { CommitFailure } from "../../../base/meta/outcome.ts";
+import { openSnapshot, withSnapshot } from "../../../base/meta/snapshot.ts";
+import { readConfiguration } from "../../../base/settings/system/configuration.store.ts";
 import {
   type ArtifactDeletionFailure,
   deleteArtifact,
   manifestInUseMessage,
-} from "../../features/artifacts/deletion/artifact-removal.store.ts";
-import { readConfiguration } from "../../features/configuration/configuration.store.ts";
-import { whyNoCopy, whyNotDeletable } from "../../features/lazy-pull/explanations.ts";
-import type { PulledBy } from "../../features/pulls/pulls.job.ts";
-import { type CheckedStat, statUndamagedManifest } from "../../features/storage/damage.store.ts";
-import { shownAddress } from "../../http/client-address.ts";
-import type { CommitFailure } from "../../meta/outcome.ts";
-import { openSnapshot, withSnapshot } from "../../meta/snapshot.ts";
+} from "../../artifacts/deletion/artifact-removal.store.ts";
+import { type CheckedStat, statUndamagedManifest } from "../../damage/damage.store.ts";
+import { whyNoCopy, whyNotDeletable } from "../../lazy-pull/explanations.ts";
+import {
+  deleteTag,
+  type TagDeletion,
+  type TagDeletionFailure,
+} from "../../manifests/manifest-removal.ts";
+import { type FoundManifest, findManifest, type ManifestStat } from "../../manifests/manifests.ts";
+import { renewUntagged } from "../../manifests/repeated-pushes.ts";
+import type { PulledBy } from "../../pulls/pulls.job.ts";
+import { findRepository } from "../../repositories/repositories.ts";
+import { findByLazyTag } from "../../tags/lazy-tags.ts";
 import { mayPush } from "../authorization.ts";
 import type { DistributionContext } from "../context.ts";
 import {

@@ -8,11 +8,11 @@ import {
   parseRepositoryName,
   type RepositoryName,
 } from "@sampan/oci/model";
-import type { Identity } from "../../auth/auth.ts";
-import { listBlobRepositories, mountBlob } from "../../content/blobs/blob-links.ts";
-import { withReleasedQuota } from "../../content/repositories/repository-removal.ts";
-import type { QuotaExcess } from "../../features/quotas/quota.core.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import type { Identity } from "../../../access/auth/auth.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { listBlobRepositories, mountBlob } from "../../blobs/blob-links.ts";
+import type { QuotaExcess } from "../../quotas/quota.core.ts";
+import { withReleasedQuota } from "../../repositories/repository-removal.ts";
 import type { DistributionContext } from "../context.ts";
 import type { Call } from "../request.ts";
 import { isBlobWhole } from "./whole.ts";

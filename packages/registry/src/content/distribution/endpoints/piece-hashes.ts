@@ -1,10 +1,10 @@
 // GET /v2/<name>/_sampan/pieces/<digest>, an extension: the SHA-256 of each piece of a blob (ADR 0048).
 
 import { parseDigest, pieceHashesHeader } from "@sampan/oci/model";
-import { type FoundBlob, findBlob } from "../../content/blobs/blob-links.ts";
-import { hasPieceHashes } from "../../content/blobs/piece-hashes.ts";
-import { findKeptLayer } from "../../features/lazy-pull/kept-layers.store.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { type FoundBlob, findBlob } from "../../blobs/blob-links.ts";
+import { hasPieceHashes } from "../../blobs/piece-hashes.ts";
+import { findKeptLayer } from "../../lazy-pull/kept-layers.store.ts";
 import type { DistributionContext } from "../context.ts";
 import { contentReply, emptyReply, failureReply, type Reply } from "../reply.ts";
 import { type Call, headerOf } from "../request.ts";

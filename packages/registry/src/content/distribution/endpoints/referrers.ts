@@ -2,8 +2,8 @@
 // whose subject is the digest. An unknown subject gives an empty index, never a 404.
 
 import { mediaTypes, parseDigest } from "@sampan/oci/model";
-import { listReferrers, type Referrer } from "../../content/manifests/referrers.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { listReferrers, type Referrer } from "../../manifests/referrers.ts";
 import type { DistributionContext } from "../context.ts";
 import { nextLink } from "../links.ts";
 import { failureReply, jsonReply, type Reply } from "../reply.ts";

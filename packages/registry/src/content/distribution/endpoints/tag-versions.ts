@@ -16,10 +16,10 @@ import {
   tagVersionAheadMsMax,
   tagVersionHeader,
 } from "@sampan/oci/model";
-import type { ManifestStat } from "../../content/manifests/manifests.ts";
-import { agesOf, isOwnWrite } from "../../content/tags/tag-ages.core.ts";
-import { readTombstoneVersion, seenPushesMax } from "../../content/tags/tag-versions.ts";
-import type { Cause } from "../../core/cause.ts";
+import type { Cause } from "../../../base/core/cause.ts";
+import type { ManifestStat } from "../../manifests/manifests.ts";
+import { agesOf, isOwnWrite } from "../../tags/tag-ages.core.ts";
+import { readTombstoneVersion, seenPushesMax } from "../../tags/tag-versions.ts";
 import type { DistributionContext } from "../context.ts";
 import { failureReply, type Reply } from "../reply.ts";
 import { type Call, headerOf } from "../request.ts";

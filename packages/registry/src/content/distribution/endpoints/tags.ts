@@ -1,7 +1,7 @@
 // GET /v2/<name>/tags/list (OCI distribution-spec, end-8): lexical order, `n`, `last`, `Link`.
 
-import { listTagsAndCopies } from "../../content/tags/lazy-tags.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { listTagsAndCopies } from "../../tags/lazy-tags.ts";
 import type { DistributionContext } from "../context.ts";
 import { nextLink } from "../links.ts";
 import { pageEntriesMax, parsePage } from "../pages.ts";

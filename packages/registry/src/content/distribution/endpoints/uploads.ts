@@ -13,19 +13,19 @@ import {
   isDigestAlgorithm,
   parseDigest,
 } from "@sampan/oci/model";
-import { actorOf } from "../../auth/auth.ts";
-import { uploadConflict } from "../../blobs/blobs.ts";
-import { newBlobLocation } from "../../blobs/location.ts";
-import { commitBlob, type FoundBlob } from "../../content/blobs/blob-links.ts";
-import { withReleasedQuota } from "../../content/repositories/repository-removal.ts";
-import { createUpload, findUpload, type Upload } from "../../content/uploads/uploads.ts";
-import { projectOf } from "../../core/project-name.ts";
-import { quotaAdvice } from "../../features/lazy-pull/explanations.ts";
-import type { QuotaExcess } from "../../features/quotas/quota.core.ts";
-import { noteRefusal } from "../../features/quotas/quotas.store.ts";
-import { readBlobRecord } from "../../features/storage/damage.store.ts";
-import { clientOf } from "../../http/client-address.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import { actorOf } from "../../../access/auth/auth.ts";
+import { uploadConflict } from "../../../base/blobs/blobs.ts";
+import { newBlobLocation } from "../../../base/blobs/location.ts";
+import { projectOf } from "../../../base/core/project-name.ts";
+import { clientOf } from "../../../base/http/client-address.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { commitBlob, type FoundBlob } from "../../blobs/blob-links.ts";
+import { readBlobRecord } from "../../damage/damage.store.ts";
+import { quotaAdvice } from "../../lazy-pull/explanations.ts";
+import type { QuotaExcess } from "../../quotas/quota.core.ts";
+import { noteRefusal } from "../../quotas/quotas.store.ts";
+import { withReleasedQuota } from "../../repositories/repository-removal.ts";
+import { createUpload, findUpload, type Upload } from "../../uploads/uploads.ts";
 import type { DistributionContext } from "../context.ts";
 import { blobUrl, uploadUrl } from "../links.ts";
 import {

@@ -2,8 +2,8 @@
 // and its bytes exist with the right size. It costs one stat of the file or one HEAD to the object store.
 // If it fails, the client uploads the blob again, which repairs it (uploads/repair.ts).
 
-import { type BlobOf, type FoundBlob, findBlob } from "../../content/blobs/blob-links.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { type BlobOf, type FoundBlob, findBlob } from "../../blobs/blob-links.ts";
 import type { DistributionContext } from "../context.ts";
 
 export async function isWhole(context: DistributionContext, blob: FoundBlob): Promise<boolean> {

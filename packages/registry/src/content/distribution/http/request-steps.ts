@@ -1,6 +1,6 @@
-// Describes a /v2/ request and its reply for http/outcomes.ts. Hot path.
+// Describes a /v2/ request and its reply for base/http/outcomes.ts. Hot path.
 
-import { messageIn, type Step } from "../../http/outcomes.ts";
+import { messageIn, type Step } from "../../../base/http/outcomes.ts";
 import type { Match } from "../matcher.ts";
 import type { Reply } from "../reply.ts";
 

@@ -16,8 +16,8 @@ import { errorCode } from "@sampan/env";
 import { MemoryBudget } from "@sampan/env/memory";
 import { createNodeEnv } from "@sampan/env/node";
 import { type SendfileAddon, sendfileAddon } from "@sampan/env/sendfile";
-import { createAccessLog } from "../../http/access-log.ts";
-import { Connections } from "../../http/connections.ts";
+import { createAccessLog } from "../../../base/http/access-log.ts";
+import { Connections } from "../../../base/http/connections.ts";
 import { FileResponses } from "./file-responses.ts";
 
 const onLinux = { skip: process.platform !== "linux" && "needs Linux" };

@@ -10,7 +10,7 @@ import {
   uploadStartsMax,
   WriteAdmission,
   writesMax,
-} from "../../http/write-admission.ts";
+} from "../../../base/http/write-admission.ts";
 import type { Distribution } from "../distribution.ts";
 import { createHttpEdge } from "./edge.ts";
 

@@ -27,15 +27,15 @@ import {
   seededRandom,
   type TestImage,
 } from "@sampan/oci/testing";
-import { createAuth } from "../../auth/auth.ts";
-import { createMemoryBlobs } from "../../blobs/memory.ts";
-import type { ProjectName } from "../../core/project-name.ts";
-import { outboxRows } from "../../events/tables.ts";
-import { changeConfiguration } from "../../features/configuration/configuration.store.ts";
-import { createImmutableRule } from "../../features/immutability/immutable-tags.store.ts";
-import { createProject } from "../../features/projects/project-creation.store.ts";
-import { install } from "../../features/system/installation.store.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import { createAuth } from "../../../access/auth/auth.ts";
+import { createMemoryBlobs } from "../../../base/blobs/memory.ts";
+import type { ProjectName } from "../../../base/core/project-name.ts";
+import { outboxRows } from "../../../base/events/tables.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { changeConfiguration } from "../../../base/settings/system/configuration.store.ts";
+import { install } from "../../../operation/startup/installation.store.ts";
+import { createProject } from "../../../projects/lifecycle/project-creation.store.ts";
+import { createImmutableRule } from "../../immutability/immutable-tags.store.ts";
 import { createDistributionServices } from "../create.ts";
 
 const random = seededRandom(1);

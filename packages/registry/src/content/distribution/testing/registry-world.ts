@@ -15,16 +15,16 @@ import { createMemoryEngine, type MemoryEngine } from "@sampan/kv/engine/memory"
 import type { Store } from "@sampan/kv/txn";
 import { createStrictStore, type StrictRates } from "@sampan/kv/txn/strict";
 import { computeDigest, type Digest } from "@sampan/oci/model";
-import type { Auth } from "../../auth/auth.ts";
-import { initialise } from "../../auth/first-start.ts";
-import type { BlobStore } from "../../blobs/blobs.ts";
-import type { BlobCacheOptions } from "../../blobs/cache/cache.ts";
-import { createFilesystemBlobs } from "../../blobs/filesystem.ts";
-import { createPullCounter, type PullCounter } from "../../features/pulls/pulls.job.ts";
-import { install } from "../../features/system/installation.store.ts";
-import { createOriginOf } from "../../http/origin.ts";
-import { createHttpServer } from "../../http/server.ts";
-import { brokenInvariants } from "../../meta/testing/invariants.ts";
+import type { Auth } from "../../../access/auth/auth.ts";
+import type { BlobStore } from "../../../base/blobs/blobs.ts";
+import type { BlobCacheOptions } from "../../../base/blobs/cache/cache.ts";
+import { createFilesystemBlobs } from "../../../base/blobs/filesystem.ts";
+import { createOriginOf } from "../../../base/http/origin.ts";
+import { createHttpServer } from "../../../base/http/server.ts";
+import { brokenInvariants } from "../../../base/meta/testing/invariants.ts";
+import { initialise } from "../../../operation/startup/first-start.ts";
+import { install } from "../../../operation/startup/installation.store.ts";
+import { createPullCounter, type PullCounter } from "../../pulls/pulls.job.ts";
 import { createDistributionServices, type DistributionServices } from "../create.ts";
 import { type Answer, type Asked, createHttpClient, type HttpClient } from "./http-client.ts";
 

@@ -1,15 +1,15 @@
 // Holds the body of an upload to the project's allowance for unfinished uploads
-// (features/quotas/upload-allowance.core.ts). Bytes are granted before they are stored.
+// (content/quotas/upload-allowance.core.ts). Bytes are granted before they are stored.
 
 import { type Env, IoError } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { BlobStore } from "../../blobs/blobs.ts";
-import type { Upload } from "../../content/uploads/uploads.ts";
-import type { ProjectName } from "../../core/project-name.ts";
-import type { GrantRefusal, GrantRequest } from "../../features/quotas/upload-allowance.core.ts";
-import { grantUploadBytes } from "../../features/quotas/upload-allowance.store.ts";
-import { readAge } from "../../meta/ages/ages.ts";
-import type { CommitFailure } from "../../meta/outcome.ts";
+import type { BlobStore } from "../../../base/blobs/blobs.ts";
+import type { ProjectName } from "../../../base/core/project-name.ts";
+import { readAge } from "../../../base/meta/ages/ages.ts";
+import type { CommitFailure } from "../../../base/meta/outcome.ts";
+import type { GrantRefusal, GrantRequest } from "../../quotas/upload-allowance.core.ts";
+import { grantUploadBytes } from "../../quotas/upload-allowance.store.ts";
+import type { Upload } from "../../uploads/uploads.ts";
 import type { RequestBody, TakeChunk } from "../request.ts";
 import { discardIdle, statUpload } from "./upload-files.ts";
 

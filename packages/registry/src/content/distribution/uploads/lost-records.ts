@@ -2,10 +2,10 @@
 
 import type { Clock } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { BlobLocation, BlobStore } from "../../blobs/blobs.ts";
-import { Ages, readAge } from "../../meta/ages/ages.ts";
-import { readEpoch } from "../../meta/epoch.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import type { BlobLocation, BlobStore } from "../../../base/blobs/blobs.ts";
+import { Ages, readAge } from "../../../base/meta/ages/ages.ts";
+import { readEpoch } from "../../../base/meta/epoch.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
 
 interface Stores {
   readonly store: Store;

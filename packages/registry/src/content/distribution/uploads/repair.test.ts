@@ -5,16 +5,16 @@ import { readFile, rm, truncate, writeFile } from "node:fs/promises";
 import { mock } from "node:test";
 import { IoError } from "@sampan/env";
 import { computeDigest } from "@sampan/oci/model";
-import type { BlobLocation } from "../../blobs/blobs.ts";
-import { findLocations } from "../../content/blobs/locations.ts";
-import { manifestContents } from "../../content/manifests/content-records.ts";
-import { manifestInlineBytesMax } from "../../content/manifests/manifests.ts";
-import type { ProjectName } from "../../core/project-name.ts";
-import { createProject } from "../../features/projects/project-creation.store.ts";
-import { createStoreCheck } from "../../features/storage/check.ts";
-import { readBlobRecord, readStoredManifest } from "../../features/storage/damage.store.ts";
-import { live } from "../../meta/record-state.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import type { BlobLocation } from "../../../base/blobs/blobs.ts";
+import type { ProjectName } from "../../../base/core/project-name.ts";
+import { live } from "../../../base/meta/record-state.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { createStoreCheck } from "../../../operation/storage/check.ts";
+import { createProject } from "../../../projects/lifecycle/project-creation.store.ts";
+import { findLocations } from "../../blobs/locations.ts";
+import { readBlobRecord, readStoredManifest } from "../../damage/damage.store.ts";
+import { manifestContents } from "../../manifests/content-records.ts";
+import { manifestInlineBytesMax } from "../../manifests/manifests.ts";
 import {
   manifestOf,
   ociManifest,

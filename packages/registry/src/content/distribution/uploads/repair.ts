@@ -4,16 +4,16 @@
 
 import { errorCode } from "@sampan/env";
 import { type Digest, digestAlgorithm } from "@sampan/oci/model";
-import type { BlobLocation } from "../../blobs/blobs.ts";
-import type { FoundBlob } from "../../content/blobs/blob-links.ts";
-import type { ManifestContent } from "../../content/manifests/content-records.ts";
+import type { BlobLocation } from "../../../base/blobs/blobs.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import type { FoundBlob } from "../../blobs/blob-links.ts";
 import {
   isSameCopy,
   markDamage,
   readStoredManifest,
   replaceManifestContent,
-} from "../../features/storage/damage.store.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+} from "../../damage/damage.store.ts";
+import type { ManifestContent } from "../../manifests/content-records.ts";
 import type { DistributionContext } from "../context.ts";
 import { hashStored } from "./stored-hash.ts";
 

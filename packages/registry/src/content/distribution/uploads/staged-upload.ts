@@ -15,12 +15,8 @@ import {
   type BlobStore,
   type BlobUpload,
   uploadConflict,
-} from "../../blobs/blobs.ts";
-import {
-  changeStagedUpload,
-  type StagedChange,
-  type Upload,
-} from "../../content/uploads/uploads.ts";
+} from "../../../base/blobs/blobs.ts";
+import { changeStagedUpload, type StagedChange, type Upload } from "../../uploads/uploads.ts";
 
 /** The limit of the bytes in an upload's record. Nearly every image config is smaller. */
 export const stagedBytesMax = 32 * 1024;

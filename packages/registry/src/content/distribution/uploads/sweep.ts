@@ -4,14 +4,14 @@
 
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { BlobLocation, BlobStore } from "../../blobs/blobs.ts";
-import { findLocations } from "../../content/blobs/locations.ts";
-import { listUploadsOlder, type Upload, type UploadPage } from "../../content/uploads/uploads.ts";
-import { isReadOnly } from "../../features/configuration/configuration.store.ts";
-import type { Reclaimable } from "../../features/storage/reclaimable.ts";
-import { readAge } from "../../meta/ages/ages.ts";
-import { type Loop, loop } from "../../meta/loop.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import type { BlobLocation, BlobStore } from "../../../base/blobs/blobs.ts";
+import { readAge } from "../../../base/meta/ages/ages.ts";
+import { type Loop, loop } from "../../../base/meta/loop.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { isReadOnly } from "../../../base/settings/system/configuration.store.ts";
+import { findLocations } from "../../blobs/locations.ts";
+import type { Reclaimable } from "../../damage/reclaimable.ts";
+import { listUploadsOlder, type Upload, type UploadPage } from "../../uploads/uploads.ts";
 import { mayBeUnwitnessed, predatesLoss } from "./lost-records.ts";
 import type { UploadSessions } from "./sessions.ts";
 import { discardIdle, keepsBytes, statUpload } from "./upload-files.ts";

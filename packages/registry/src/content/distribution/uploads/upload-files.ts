@@ -10,10 +10,10 @@ import {
   type BlobStore,
   type BlobUpload,
   uploadConflict,
-} from "../../blobs/blobs.ts";
-import { findLocations } from "../../content/blobs/locations.ts";
-import { deleteUpload, findUpload, type Upload } from "../../content/uploads/uploads.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+} from "../../../base/blobs/blobs.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { findLocations } from "../../blobs/locations.ts";
+import { deleteUpload, findUpload, type Upload } from "../../uploads/uploads.ts";
 import type { UploadBuffers } from "../upload-buffers.ts";
 import type { HashPool } from "./hash-pool.ts";
 import type { UploadSession } from "./sessions.ts";

@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import type { Store } from "@sampan/kv/txn";
 import { computeDigest, type Digest, parseManifest, type RepositoryName } from "@sampan/oci/model";
-import { putManifest } from "../../../content/manifests/manifest-push.ts";
-import { findManifest } from "../../../content/manifests/manifests.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { putManifest } from "../../manifests/manifest-push.ts";
+import { findManifest } from "../../manifests/manifests.ts";
 import { originalAnnotation } from "../lazy-pull.core.ts";
 
 export interface AttachedCopy {

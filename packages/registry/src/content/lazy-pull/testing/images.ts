@@ -4,10 +4,10 @@ import { err, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import { computeDigest, parseManifest, type RepositoryName } from "@sampan/oci/model";
 import { buildLayer, type Content, type TestImage, type TestLayer } from "@sampan/oci/testing";
-import type { BlobStore } from "../../../blobs/blobs.ts";
-import { commitBlob } from "../../../content/blobs/blob-links.ts";
-import { putManifest } from "../../../content/manifests/manifest-push.ts";
-import { isStored, nowMs, persist, tag, value } from "../../../meta/testing/meta-world.ts";
+import type { BlobStore } from "../../../base/blobs/blobs.ts";
+import { isStored, nowMs, persist, tag, value } from "../../../base/meta/testing/meta-world.ts";
+import { commitBlob } from "../../blobs/blob-links.ts";
+import { putManifest } from "../../manifests/manifest-push.ts";
 import type { ConversionDeps } from "../run.ts";
 
 export function layerOf(text: string): TestLayer {

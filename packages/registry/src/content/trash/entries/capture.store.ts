@@ -7,14 +7,14 @@
 import { createHash } from "node:crypto";
 import type { Range, Reader, Transaction } from "@sampan/kv/txn";
 import type { RepositoryName, Tag } from "@sampan/oci/model";
-import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
-import { manifestLinks } from "../../../content/manifests/manifest-records.ts";
-import { repositoryDescriptions } from "../../../content/repositories/repositories.ts";
-import type { Cause } from "../../../core/cause.ts";
-import { projectOf } from "../../../core/project-name.ts";
-import { readable } from "../../../meta/record-bytes.ts";
-import { hasRows, rowsIn } from "../../../meta/table-scans.ts";
-import { findProject } from "../../projects/projects.store.ts";
+import type { Cause } from "../../../base/core/cause.ts";
+import { projectOf } from "../../../base/core/project-name.ts";
+import { readable } from "../../../base/meta/record-bytes.ts";
+import { hasRows, rowsIn } from "../../../base/meta/table-scans.ts";
+import { findProject } from "../../../base/settings/projects/projects.store.ts";
+import type { ManifestOf } from "../../manifests/manifest-records.ts";
+import { manifestLinks } from "../../manifests/manifest-records.ts";
+import { repositoryDescriptions } from "../../repositories/repositories.ts";
 import { readTrashPeriod } from "../period/period.store.ts";
 import { idIn, idPrefixAt, type PathOf, pathOf, startingWith } from "./keys.store.ts";
 import {

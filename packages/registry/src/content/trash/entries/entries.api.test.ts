@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { check } from "../../../management/testing/api-world.ts";
-import { pushImage, repository, testImage, value } from "../../../meta/testing/meta-world.ts";
+import { check } from "../../../access/api/testing/api-world.ts";
+import { pushImage, repository, testImage, value } from "../../../base/meta/testing/meta-world.ts";
 import { deleteArtifact } from "../../artifacts/deletion/artifact-removal.store.ts";
 import { saveTrashSettings } from "../period/period.store.ts";
 

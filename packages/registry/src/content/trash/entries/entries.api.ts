@@ -1,14 +1,12 @@
-// Lists, shows and purges the entries of a project's recycle bin (schema/trash.ts).
+// Lists, shows and purges the entries of a project's recycle bin (base/schema/trash.ts).
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Snapshot } from "@sampan/kv/txn";
 import { parseDigest, parseRepositoryName, parseTag } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
-import type { ReachableProject } from "../../../auth/permissions/visible-projects.ts";
-import { manifestLinks } from "../../../content/manifests/manifest-records.ts";
-import { failed } from "../../../management/failure.ts";
-import { listedMax, type PageQuery, pagedReply, pageQuery } from "../../../management/paging.ts";
-import type { ApiReply, ApiRequest, Context, ListReply } from "../../../management/route.ts";
+import { failed } from "../../../access/api/failure.ts";
+import { listedMax, type PageQuery, pagedReply, pageQuery } from "../../../access/api/paging.ts";
+import type { ApiReply, ApiRequest, Context, ListReply } from "../../../access/api/route.ts";
 import {
   projectIn,
   projectParams,
@@ -16,12 +14,13 @@ import {
   read,
   reply,
   route,
-} from "../../../management/route.ts";
-import { isoTime } from "../../../management/time.ts";
-import { Ages } from "../../../meta/ages/ages.ts";
-import { readable } from "../../../meta/record-bytes.ts";
-import { arrayOf, pathParams } from "../../../schema/api.ts";
-import { changeCauseOf } from "../../../schema/tag-history.ts";
+} from "../../../access/api/route.ts";
+import type { ReachableProject } from "../../../access/auth/permissions/visible-projects.ts";
+import { Ages } from "../../../base/meta/ages/ages.ts";
+import { readable } from "../../../base/meta/record-bytes.ts";
+import { arrayOf, pathParams } from "../../../base/schema/api.ts";
+import { changeCauseOf } from "../../../base/schema/tag-history.ts";
+import { isoTime } from "../../../base/schema/time.ts";
 import {
   type ApiTrashEntry,
   type ApiTrashFilter,
@@ -29,9 +28,10 @@ import {
   trashEntrySchema,
   trashFilterSchema,
   trashItemsMax,
-} from "../../../schema/trash.ts";
+} from "../../../base/schema/trash.ts";
+import type { Project } from "../../../base/settings/projects/projects.store.ts";
 import { findLabels } from "../../labels/labels.store.ts";
-import type { Project } from "../../projects/projects.store.ts";
+import { manifestLinks } from "../../manifests/manifest-records.ts";
 import { keptMsOf, periodStartMs, readMinAgeMs, readTrashPeriod } from "../period/period.store.ts";
 import { purgeAccess, purgeReply } from "./permanent.api.ts";
 import { entriesToPurge } from "./purge.store.ts";

@@ -3,17 +3,11 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import type { Store } from "@sampan/kv/txn";
-import { createMemoryBlobs } from "../../../blobs/memory.ts";
-import { findBlob, mountBlob } from "../../../content/blobs/blob-links.ts";
-import { blobRecords } from "../../../content/blobs/blob-records.ts";
-import { manifestContents } from "../../../content/manifests/content-records.ts";
-import { putManifest } from "../../../content/manifests/manifest-push.ts";
-import { deleteTag } from "../../../content/manifests/manifest-removal.ts";
-import { referenceRows } from "../../../content/references.ts";
-import { check } from "../../../management/testing/api-world.ts";
-import { auditEntries } from "../../../management/testing/audit-entries.ts";
-import { featurePrefix } from "../../../meta/keys.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
+import { check } from "../../../access/api/testing/api-world.ts";
+import { auditEntries } from "../../../access/api/testing/audit-entries.ts";
+import { createMemoryBlobs } from "../../../base/blobs/memory.ts";
+import { featurePrefix } from "../../../base/meta/keys.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
 import {
   app,
   by,
@@ -21,8 +15,8 @@ import {
   createTeam,
   team,
   usedBytes,
-} from "../../../meta/testing/deletion-world.ts";
-import { entriesOf } from "../../../meta/testing/invariants.ts";
+} from "../../../base/meta/testing/deletion-world.ts";
+import { entriesOf } from "../../../base/meta/testing/invariants.ts";
 import {
   digestOf,
   failure,
@@ -40,7 +34,7 @@ import {
   uploadBlobs,
   value,
   withMeta,
-} from "../../../meta/testing/meta-world.ts";
+} from "../../../base/meta/testing/meta-world.ts";
 import {
   type ArtifactDeletion,
   deleteArtifact,
@@ -48,10 +42,16 @@ import {
 } from "../../artifacts/deletion/artifact-removal.store.ts";
 import { listPendingDeletions } from "../../artifacts/deletion/pending-deletions.store.ts";
 import { setDescription } from "../../artifacts/repositories/repository-descriptions.store.ts";
+import { findBlob, mountBlob } from "../../blobs/blob-links.ts";
+import { blobRecords } from "../../blobs/blob-records.ts";
+import { damageAndRepair } from "../../damage/testing/repairing.ts";
 import { createCollector } from "../../gc/collect.job.ts";
 import { deleteUntagged, estimateUntagged } from "../../gc/untagged.ts";
-import { deleteRepository } from "../../projects/repository-deletion.store.ts";
-import { damageAndRepair } from "../../storage/testing/repairing.ts";
+import { manifestContents } from "../../manifests/content-records.ts";
+import { putManifest } from "../../manifests/manifest-push.ts";
+import { deleteTag } from "../../manifests/manifest-removal.ts";
+import { referenceRows } from "../../references.ts";
+import { deleteRepository } from "../../repositories/repository-deletion.store.ts";
 import { saveTrashSettings } from "../period/period.store.ts";
 import { purgeEntries } from "./purge.store.ts";
 import {

@@ -6,8 +6,8 @@
 
 import type { Key, Range, Timestamp } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { referenceRows } from "../../../content/references.ts";
-import { bytes, under } from "../../../meta/keys.ts";
+import { bytes, under } from "../../../base/meta/keys.ts";
+import { referenceRows } from "../../references.ts";
 
 export interface EntryOf {
   readonly projectId: number;

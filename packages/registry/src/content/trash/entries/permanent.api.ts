@@ -3,26 +3,23 @@
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
-import { actorOf } from "../../../auth/identity.ts";
-import { blobLinks } from "../../../content/references.ts";
-import {
-  finishDeletion,
-  finishProjectDeletions,
-} from "../../../content/repositories/repository-removal.ts";
-import { authorize } from "../../../management/authorization.ts";
-import { commitFailed, failed } from "../../../management/failure.ts";
+import { authorize } from "../../../access/api/authorization.ts";
+import { commitFailed, failed } from "../../../access/api/failure.ts";
 import {
   type ApiReply,
   type ApiRequest,
   type Context,
   projectIn,
   reply,
-} from "../../../management/route.ts";
-import { isUnreadable } from "../../../meta/record-bytes.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
-import type { ApiPurged } from "../../../schema/index.ts";
+} from "../../../access/api/route.ts";
+import { actorOf } from "../../../access/auth/identity.ts";
+import { isUnreadable } from "../../../base/meta/record-bytes.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import type { ApiPurged } from "../../../base/schema/index.ts";
 import { resumeDeletion } from "../../artifacts/deletion/artifact-removal.store.ts";
 import { listPendingDeletions } from "../../artifacts/deletion/pending-deletions.store.ts";
+import { blobLinks } from "../../references.ts";
+import { finishDeletion, finishProjectDeletions } from "../../repositories/repository-removal.ts";
 import { checkedBlobsMax, type Purge, purgeEntries } from "./purge.store.ts";
 import { repositoryOf } from "./records.store.ts";
 import type { EntryFilter } from "./search.store.ts";

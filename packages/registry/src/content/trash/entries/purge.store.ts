@@ -3,24 +3,24 @@
 import { ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import { listBlobRepositories } from "../../../content/blobs/blob-links.ts";
+import type { ProjectIdentity, ProjectName } from "../../../base/core/project-name.ts";
+import { createOutbox } from "../../../base/events/outbox.ts";
+import { type CommitFailure, runTransaction } from "../../../base/meta/outcome.ts";
+import { isUnreadable } from "../../../base/meta/record-bytes.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { type ApiHeldBlob, type ApiPurged, trashItemsMax } from "../../../base/schema/trash.ts";
+import { keptProjects } from "../../../base/settings/projects/deleted-projects.store.ts";
+import { findProjectById } from "../../../base/settings/projects/projects.store.ts";
+import { listBlobRepositories } from "../../blobs/blob-links.ts";
 import {
   hasLeases,
   type LayerLease,
   listLeasedLayers,
   revokeLeases,
-} from "../../../content/blobs/layer-leases.ts";
-import { manifestLinks } from "../../../content/manifests/manifest-records.ts";
-import { projectReferencesRange, referenceRows } from "../../../content/references.ts";
-import type { ProjectIdentity, ProjectName } from "../../../core/project-name.ts";
-import { createOutbox } from "../../../events/outbox.ts";
-import { type CommitFailure, runTransaction } from "../../../meta/outcome.ts";
-import { isUnreadable } from "../../../meta/record-bytes.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
-import { type ApiHeldBlob, type ApiPurged, trashItemsMax } from "../../../schema/trash.ts";
+} from "../../blobs/layer-leases.ts";
 import { noteForJournal } from "../../journal/notes.store.ts";
-import { keptProjects } from "../../projects/deleted-projects.store.ts";
-import { findProjectById } from "../../projects/projects.store.ts";
+import { manifestLinks } from "../../manifests/manifest-records.ts";
+import { projectReferencesRange, referenceRows } from "../../references.ts";
 import { holderOf } from "./keys.store.ts";
 import {
   findEntry,

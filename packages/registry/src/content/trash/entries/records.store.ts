@@ -5,10 +5,7 @@
 import { IoError } from "@sampan/env";
 import type { Entry, Key, Range, Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import type { SbomRecord } from "../../../content/assessments/sbom-types.core.ts";
-import type { CopyOrigin } from "../../../content/manifests/lazy-copies.ts";
-import type { ManifestRecord } from "../../../content/manifests/manifest-records.ts";
-import { byUser, type Cause } from "../../../core/cause.ts";
+import { byUser, type Cause } from "../../../base/core/cause.ts";
 import {
   digest,
   fields,
@@ -17,10 +14,13 @@ import {
   tag,
   text,
   u32,
-} from "../../../meta/key-formats.ts";
-import { readable } from "../../../meta/record-bytes.ts";
-import { empty, json, table, type ValueFormat } from "../../../meta/table.ts";
-import { rowsIn } from "../../../meta/table-scans.ts";
+} from "../../../base/meta/key-formats.ts";
+import { readable } from "../../../base/meta/record-bytes.ts";
+import { empty, json, table, type ValueFormat } from "../../../base/meta/table.ts";
+import { rowsIn } from "../../../base/meta/table-scans.ts";
+import type { SbomRecord } from "../../assessments/sbom-types.core.ts";
+import type { CopyOrigin } from "../../manifests/lazy-copies.ts";
+import type { ManifestRecord } from "../../manifests/manifest-records.ts";
 import { deletedMsIn, type EntryOf, idIn, isEntryId, type PathOf } from "./keys.store.ts";
 
 export interface TrashManifest extends ManifestRecord {

@@ -4,26 +4,26 @@
 import { IoError } from "@sampan/env";
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import { heldBlobs } from "../../../content/blobs/manifest-blobs.ts";
-import { formerAccessories } from "../../../content/gc/tables.ts";
-import { manifestOutlines } from "../../../content/manifests/content-records.ts";
-import { copyOrigins, findCopy } from "../../../content/manifests/lazy-copies.ts";
+import { readBatch } from "../../../base/meta/batch.ts";
+import { getGroups } from "../../../base/meta/groups.ts";
+import { isUnreadable, readable } from "../../../base/meta/record-bytes.ts";
+import { empty } from "../../../base/meta/table.ts";
+import { sbomRecords } from "../../assessments/sbom-records.store.ts";
+import { scanRecords } from "../../assessments/scan-records.store.ts";
+import { heldBlobs } from "../../blobs/manifest-blobs.ts";
+import { formerAccessories } from "../../gc/tables.ts";
+import { labelIdsOf } from "../../labels/artifact-labels.store.ts";
+import { manifestOutlines } from "../../manifests/content-records.ts";
+import { copyOrigins, findCopy } from "../../manifests/lazy-copies.ts";
 import {
   type ManifestOf,
   manifestLinks,
   referrerRecords,
   tagRecords,
-} from "../../../content/manifests/manifest-records.ts";
-import { accessoryTagsOf } from "../../../content/tags/accessory-tags.ts";
-import { manifestTags } from "../../../content/tags/tag-times.ts";
-import { readBatch } from "../../../meta/batch.ts";
-import { getGroups } from "../../../meta/groups.ts";
-import { isUnreadable, readable } from "../../../meta/record-bytes.ts";
-import { empty } from "../../../meta/table.ts";
-import { labelIdsOf } from "../../labels/artifact-labels.store.ts";
+} from "../../manifests/manifest-records.ts";
 import { pullTimes } from "../../pulls/tables.store.ts";
-import { sbomRecords } from "../../sbom/sbom-records.store.ts";
-import { scanRecords } from "../../scanning/records/scan-records.store.ts";
+import { accessoryTagsOf } from "../../tags/accessory-tags.ts";
+import { manifestTags } from "../../tags/tag-times.ts";
 import { holdKeys } from "./keys.store.ts";
 import {
   entriesByMember,

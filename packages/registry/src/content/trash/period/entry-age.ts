@@ -2,8 +2,8 @@
 
 import { type Clock, trustedTime } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { isFuture, readAge } from "../../../meta/ages/ages.ts";
-import { millisecondsOf } from "../../../meta/snapshot.ts";
+import { isFuture, readAge } from "../../../base/meta/ages/ages.ts";
+import { millisecondsOf } from "../../../base/meta/snapshot.ts";
 import { deletedMsIn, startTsIn } from "../entries/keys.store.ts";
 import { keptSince, type TrashPeriod } from "./period.store.ts";
 

@@ -1,8 +1,8 @@
 // A shorter period purges entries, so setting one needs the permission of a purge.
 
-import { authorize } from "../../../management/authorization.ts";
-import { failed } from "../../../management/failure.ts";
-import { type ApiRequest, type Context, projectIn, read } from "../../../management/route.ts";
+import { authorize } from "../../../access/api/authorization.ts";
+import { failed } from "../../../access/api/failure.ts";
+import { type ApiRequest, type Context, projectIn, read } from "../../../access/api/route.ts";
 import { purgeAccess } from "../entries/permanent.api.ts";
 import { keptMsOf, readTrashPeriod } from "./period.store.ts";
 

@@ -11,15 +11,15 @@ import {
   defaultTrashPeriodMs,
   parseTrashPeriod,
   trashPeriodMsMax,
-} from "../../../core/trash-period.ts";
-import type { Ages } from "../../../meta/ages/ages.ts";
-import { type CommitFailure, runTransaction } from "../../../meta/outcome.ts";
-import { ignoreUnreadable } from "../../../meta/record-bytes.ts";
-import { millisecondsOf } from "../../../meta/snapshot.ts";
-import { setting } from "../../../meta/table.ts";
-import type { TrashPeriodSource } from "../../../schema/trash-status.ts";
-import { readConfiguration } from "../../configuration/configuration.store.ts";
-import type { Project } from "../../projects/projects.store.ts";
+} from "../../../base/core/trash-period.ts";
+import type { Ages } from "../../../base/meta/ages/ages.ts";
+import { type CommitFailure, runTransaction } from "../../../base/meta/outcome.ts";
+import { ignoreUnreadable } from "../../../base/meta/record-bytes.ts";
+import { millisecondsOf } from "../../../base/meta/snapshot.ts";
+import { setting } from "../../../base/meta/table.ts";
+import type { TrashPeriodSource } from "../../../base/schema/trash-status.ts";
+import type { Project } from "../../../base/settings/projects/projects.store.ts";
+import { readConfiguration } from "../../../base/settings/system/configuration.store.ts";
 
 export interface TrashSettings {
   /** 0 turns the bin off, and null selects the default. */

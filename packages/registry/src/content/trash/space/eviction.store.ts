@@ -1,15 +1,10 @@
 // What eviction reads and writes.
 
 import type { Key, Reader, Timestamp } from "@sampan/kv/txn";
-import {
-  type CollectionStage,
-  listWork,
-  type WorkRow,
-  workQueue,
-} from "../../../content/gc/work-queue.ts";
-import { single } from "../../../meta/key-formats.ts";
-import { table } from "../../../meta/table.ts";
-import { plainText } from "../../../meta/value-formats.ts";
+import { single } from "../../../base/meta/key-formats.ts";
+import { table } from "../../../base/meta/table.ts";
+import { plainText } from "../../../base/meta/value-formats.ts";
+import { type CollectionStage, listWork, type WorkRow, workQueue } from "../../gc/work-queue.ts";
 import type { EntryOf } from "../entries/keys.store.ts";
 import { entriesByAge } from "../entries/records.store.ts";
 

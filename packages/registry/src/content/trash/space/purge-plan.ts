@@ -3,10 +3,10 @@
 import { type Env, errorMessage, skewMsMax } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import { readBlobUses } from "../../../content/blobs/blob-uses.ts";
-import { locateBlobs } from "../../../content/manifests/batch-lookups.ts";
-import { isUnreadable } from "../../../meta/record-bytes.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
+import { isUnreadable } from "../../../base/meta/record-bytes.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { readBlobUses } from "../../blobs/blob-uses.ts";
+import { locateBlobs } from "../../manifests/batch-lookups.ts";
 import { type EntryOf, idPrefixAt } from "../entries/keys.store.ts";
 import { findEntry, membersOf } from "../entries/records.store.ts";
 import { isInOrder, readEntryAge } from "../period/entry-age.ts";

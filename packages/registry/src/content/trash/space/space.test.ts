@@ -3,20 +3,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Env, IoError } from "@sampan/env";
-import type { BlobLocation } from "../../../blobs/blobs.ts";
-import { createMemoryBlobs } from "../../../blobs/memory.ts";
-import { overriding } from "../../../blobs/overriding.ts";
-import { commitBlob } from "../../../content/blobs/blob-links.ts";
-import { addWork } from "../../../content/gc/work-queue.ts";
-import { advanceDeletion } from "../../../content/repositories/repository-removal.ts";
-import { createUpload, deleteUpload } from "../../../content/uploads/uploads.ts";
-import type { ProjectName } from "../../../core/project-name.ts";
-import { normalizeTrashSetting } from "../../../core/trash-period.ts";
-import type { TakeChunk } from "../../../distribution/request.ts";
-import { withRoomForRetry } from "../../../distribution/uploads/room-for-retry.ts";
-import { listIdleUploads } from "../../../distribution/uploads/sweep.ts";
-import { problemsOf } from "../../../management/testing/findings.ts";
-import { runLoops } from "../../../meta/loop-runner.ts";
+import { problemsOf } from "../../../access/api/testing/findings.ts";
+import type { BlobLocation } from "../../../base/blobs/blobs.ts";
+import { createMemoryBlobs } from "../../../base/blobs/memory.ts";
+import { overriding } from "../../../base/blobs/overriding.ts";
+import type { ProjectName } from "../../../base/core/project-name.ts";
+import { normalizeTrashSetting } from "../../../base/core/trash-period.ts";
+import { runLoops } from "../../../base/meta/loop-runner.ts";
 import {
   isStored,
   type MetaWorld,
@@ -25,14 +18,22 @@ import {
   testImage,
   value,
   withMeta,
-} from "../../../meta/testing/meta-world.ts";
+} from "../../../base/meta/testing/meta-world.ts";
+import { changeConfiguration } from "../../../base/settings/system/configuration.store.ts";
+import { createProject } from "../../../projects/lifecycle/project-creation.store.ts";
+import { expireTrash } from "../../../projects/undo/expiry.ts";
+import { createHold, deleteHold } from "../../../recovery/backup/holds.store.ts";
 import { deleteArtifact } from "../../artifacts/deletion/artifact-removal.store.ts";
-import { createHold, deleteHold } from "../../backup/holds.store.ts";
-import { changeConfiguration } from "../../configuration/configuration.store.ts";
+import { commitBlob } from "../../blobs/blob-links.ts";
+import type { Reclaimable } from "../../damage/reclaimable.ts";
+import type { TakeChunk } from "../../distribution/request.ts";
+import { withRoomForRetry } from "../../distribution/uploads/room-for-retry.ts";
+import { listIdleUploads } from "../../distribution/uploads/sweep.ts";
 import { createCollector } from "../../gc/collect.job.ts";
-import { createProject } from "../../projects/project-creation.store.ts";
-import { condemnRepository } from "../../projects/repository-deletion.store.ts";
-import type { Reclaimable } from "../../storage/reclaimable.ts";
+import { addWork } from "../../gc/work-queue.ts";
+import { condemnRepository } from "../../repositories/repository-deletion.store.ts";
+import { advanceDeletion } from "../../repositories/repository-removal.ts";
+import { createUpload, deleteUpload } from "../../uploads/uploads.ts";
 import { listedEntries } from "../entries/records.store.ts";
 import { listOldestEntries } from "../entries/search.store.ts";
 import {
@@ -43,7 +44,6 @@ import {
 } from "../period/period.store.ts";
 import { createDiskGuard } from "./disk-guard.ts";
 import { listUrgentWork } from "./eviction.store.ts";
-import { expireTrash } from "./expiry.ts";
 import { uploadRefused } from "./refusals.health.ts";
 import { createUsageCache } from "./usage-cache.ts";
 

@@ -1,9 +1,9 @@
 // Measures the disk space that the unfinished uploads of all processes take.
 
 import type { Store } from "@sampan/kv/txn";
-import type { BlobStore } from "../../../blobs/blobs.ts";
-import { listUploadsOlder, type UploadPage } from "../../../content/uploads/uploads.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
+import type { BlobStore } from "../../../base/blobs/blobs.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { listUploadsOlder, type UploadPage } from "../../uploads/uploads.ts";
 
 const uploadsPage = 256;
 

@@ -3,11 +3,11 @@
 
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import { locateBlobs } from "../../../content/manifests/batch-lookups.ts";
-import { referenceRows } from "../../../content/references.ts";
-import { ignoreUnreadable } from "../../../meta/record-bytes.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
-import { hasRows, rowsIn } from "../../../meta/table-scans.ts";
+import { ignoreUnreadable } from "../../../base/meta/record-bytes.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { hasRows, rowsIn } from "../../../base/meta/table-scans.ts";
+import { locateBlobs } from "../../manifests/batch-lookups.ts";
+import { referenceRows } from "../../references.ts";
 import {
   type EntryOf,
   holderOf,

@@ -12,17 +12,17 @@ import { openTestStore } from "@sampan/kv/client/testing";
 import { createMemoryEngine } from "@sampan/kv/engine/memory";
 import { mediaTypes } from "@sampan/oci/model";
 import { buildImage, content } from "@sampan/oci/testing";
-import { basic } from "../../../auth/testing/auth-world.ts";
-import { createMemoryBlobs } from "../../../blobs/memory.ts";
-import { createHttpServer, initialise } from "../../../index.ts";
-import { answerFaults } from "../../../management/testing/answer-faults.ts";
-import { createRegistry } from "../../../registry.ts";
+import { answerFaults } from "../../../access/api/testing/answer-faults.ts";
+import { basic } from "../../../access/auth/testing/auth-world.ts";
+import { createMemoryBlobs } from "../../../base/blobs/memory.ts";
 import {
   type ApiPreheatExecution,
   decodePreheatSettings,
   encodePreheatSettings,
   type PreheatSettings,
-} from "../../../schema/index.ts";
+} from "../../../base/schema/index.ts";
+import { createHttpServer, initialise } from "../../../index.ts";
+import { createRegistry } from "../../../registry.ts";
 
 const password = "correct-horse-1";
 export const instances = "/api/v2.0/p2p/preheat/instances";

@@ -1,8 +1,8 @@
 // A simple implementation of retention on plain objects, for the property test. It shares no code with the
 // real one. Its only patterns are a name, a prefix followed by `*`, and `**`.
 
-import type { TestManifest } from "../../../meta/testing/meta-world.ts";
-import type { ApiRetentionRule } from "../../../schema/index.ts";
+import type { TestManifest } from "../../../base/meta/testing/meta-world.ts";
+import type { ApiRetentionRule } from "../../../base/schema/index.ts";
 import { dayMs } from "./retention-world.ts";
 
 export interface Stored {

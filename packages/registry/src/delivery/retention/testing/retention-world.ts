@@ -4,20 +4,20 @@ import assert from "node:assert/strict";
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { putManifest } from "../../../content/manifests/manifest-push.ts";
-import { manifestLinks } from "../../../content/manifests/manifest-records.ts";
-import type { ProjectName } from "../../../core/project-name.ts";
-import { JobLog } from "../../../jobs/job-log.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
+import type { ProjectName } from "../../../base/core/project-name.ts";
+import { JobLog } from "../../../base/jobs/job-log.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
 import {
   persist,
   type TestManifest,
   tag,
   uploadBlobs,
   value,
-} from "../../../meta/testing/meta-world.ts";
-import type { ApiRetentionRule } from "../../../schema/index.ts";
-import { findProject } from "../../projects/projects.store.ts";
+} from "../../../base/meta/testing/meta-world.ts";
+import type { ApiRetentionRule } from "../../../base/schema/index.ts";
+import { findProject } from "../../../base/settings/projects/projects.store.ts";
+import { putManifest } from "../../../content/manifests/manifest-push.ts";
+import { manifestLinks } from "../../../content/manifests/manifest-records.ts";
 import { runExecution } from "../execution.job.ts";
 import { savePolicy } from "../policies.ts";
 import type { Counts } from "../records.store.ts";

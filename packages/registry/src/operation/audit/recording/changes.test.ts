@@ -2,7 +2,7 @@
 
 import { deepEqual, equal, ok } from "node:assert/strict";
 import test from "node:test";
-import { changeText } from "../../../schema/event.ts";
+import { changeText } from "../../../base/schema/event.ts";
 import { changesBetween, changesMax, valueCharsMax } from "./changes.ts";
 
 const texts = (...states: Parameters<typeof changesBetween>) =>

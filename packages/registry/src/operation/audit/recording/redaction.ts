@@ -2,8 +2,8 @@
 // added later cannot leak.
 
 import { redact } from "@sampan/env/health";
-import { findProjectSetting } from "../../../schema/project-settings.ts";
-import { configurationItems } from "../../configuration/configuration.core.ts";
+import { findProjectSetting } from "../../../base/schema/project-settings.ts";
+import { configurationItems } from "../../../base/settings/system/configuration.core.ts";
 
 export const hidden = "[hidden]";
 /** Values that are nested more deeply are hidden. */

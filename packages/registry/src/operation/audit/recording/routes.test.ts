@@ -8,13 +8,13 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import test from "node:test";
 import type { Store } from "@sampan/kv/txn";
-import { withAuth } from "../../../auth/testing/auth-world.ts";
-import { outboxRows } from "../../../events/tables.ts";
-import { type ApiRequest, type Context, type Route, reply } from "../../../management/route.ts";
-import { admin } from "../../../management/testing/api-world.ts";
-import { withRegistry } from "../../../management/testing/matrix-world.ts";
-import { routes } from "../../../management/testing/routes.ts";
-import { type ApiEvent, apiBase, changeText } from "../../../schema/index.ts";
+import { type ApiRequest, type Context, type Route, reply } from "../../../access/api/route.ts";
+import { admin } from "../../../access/api/testing/api-world.ts";
+import { withRegistry } from "../../../access/api/testing/matrix-world.ts";
+import { routes } from "../../../access/api/testing/routes.ts";
+import { withAuth } from "../../../access/auth/testing/auth-world.ts";
+import { outboxRows } from "../../../base/events/tables.ts";
+import { type ApiEvent, apiBase, changeText } from "../../../base/schema/index.ts";
 import { fullEvent } from "../event.api.ts";
 import { withRecording } from "./recording.api.ts";
 
@@ -101,7 +101,7 @@ test("real requests are logged with their client, and with the old and new value
     t.after(() => peer.close().closeAllConnections());
     const { publicKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
     const file = new URL(
-      "../../../../src/features/audit/recording/testdata/requests.txt",
+      "../../../../src/operation/audit/recording/testdata/requests.txt",
       import.meta.url,
     );
     const script = readFileSync(file, "utf8")

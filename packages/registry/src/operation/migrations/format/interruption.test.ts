@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import test from "node:test";
-import { formatRecord, formatVersion } from "../../meta/format.ts";
-import { type MetaWorld, value, withMeta } from "../../meta/testing/meta-world.ts";
+import { formatRecord, formatVersion } from "../../../base/meta/format.ts";
+import { type MetaWorld, value, withMeta } from "../../../base/meta/testing/meta-world.ts";
 import {
   type FormatChange,
   pendingMigration,

@@ -3,12 +3,8 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import type { RepositoryName } from "@sampan/oci/model";
-import { createMemoryBlobs } from "../../blobs/memory.ts";
-import { findBlob } from "../../content/blobs/blob-links.ts";
-import type { ManifestContent } from "../../content/manifests/content-records.ts";
-import { putManifest } from "../../content/manifests/manifest-push.ts";
-import { deleteArtifact } from "../../features/artifacts/deletion/artifact-removal.store.ts";
-import { formatRecord } from "../../meta/format.ts";
+import { createMemoryBlobs } from "../../../base/blobs/memory.ts";
+import { formatRecord } from "../../../base/meta/format.ts";
 import {
   app,
   blobBytes,
@@ -20,15 +16,19 @@ import {
   imageOf,
   runPhase,
   usedBytes,
-} from "../../meta/testing/deletion-world.ts";
-import type { MetaWorld } from "../../meta/testing/meta-world.ts";
+} from "../../../base/meta/testing/deletion-world.ts";
+import type { MetaWorld } from "../../../base/meta/testing/meta-world.ts";
 import {
   pushImage,
   repository,
   uploadBlobs,
   value,
   withMeta,
-} from "../../meta/testing/meta-world.ts";
+} from "../../../base/meta/testing/meta-world.ts";
+import { deleteArtifact } from "../../../content/artifacts/deletion/artifact-removal.store.ts";
+import { findBlob } from "../../../content/blobs/blob-links.ts";
+import type { ManifestContent } from "../../../content/manifests/content-records.ts";
+import { putManifest } from "../../../content/manifests/manifest-push.ts";
 import { upgrade } from "./upgrade.store.ts";
 
 const layer = descriptor(foreignType, "windows base");

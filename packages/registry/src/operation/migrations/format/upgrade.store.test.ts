@@ -3,30 +3,17 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { strictCalm, strictStorm } from "@sampan/kv/txn/strict";
-import {
-  projectPushTimeRows,
-  pullTimeRows,
-  pushTimeRows,
-  sizeRows,
-} from "../../content/manifests/list-rows.ts";
-import { deleteManifest } from "../../content/manifests/manifest-removal.ts";
-import { listByPushTime } from "../../content/manifests/push-times.ts";
-import type { ProjectName } from "../../core/project-name.ts";
-import { projectStarts } from "../../events/event-index.ts";
-import { readHead } from "../../events/log.ts";
-import { searchEvents } from "../../events/search.ts";
-import { createSequencer } from "../../events/sequencer.ts";
-import { eventTermRows, outboxRows } from "../../events/tables.ts";
-import {
-  accessoriesOf,
-  signatureTag,
-} from "../../features/artifacts/accessories/accessories.store.ts";
-import { publicProjects } from "../../features/projects/tables.store.ts";
-import { createUser } from "../../features/users/users.store.ts";
-import { formatRecord, formatVersion, isInstalled } from "../../meta/format.ts";
-import { runLoops } from "../../meta/loop-runner.ts";
-import { brokenInvariants, entriesOf } from "../../meta/testing/invariants.ts";
-import type { MetaWorld } from "../../meta/testing/meta-world.ts";
+import { createUser } from "../../../access/users/users.store.ts";
+import type { ProjectName } from "../../../base/core/project-name.ts";
+import { projectStarts } from "../../../base/events/event-index.ts";
+import { readHead } from "../../../base/events/log.ts";
+import { searchEvents } from "../../../base/events/search.ts";
+import { createSequencer } from "../../../base/events/sequencer.ts";
+import { eventTermRows, outboxRows } from "../../../base/events/tables.ts";
+import { formatRecord, formatVersion, isInstalled } from "../../../base/meta/format.ts";
+import { runLoops } from "../../../base/meta/loop-runner.ts";
+import { brokenInvariants, entriesOf } from "../../../base/meta/testing/invariants.ts";
+import type { MetaWorld } from "../../../base/meta/testing/meta-world.ts";
 import {
   nowMs,
   persist,
@@ -35,7 +22,20 @@ import {
   testImage,
   value,
   withMeta,
-} from "../../meta/testing/meta-world.ts";
+} from "../../../base/meta/testing/meta-world.ts";
+import { publicProjects } from "../../../base/settings/projects/tables.store.ts";
+import {
+  accessoriesOf,
+  signatureTag,
+} from "../../../content/artifacts/accessories/accessories.store.ts";
+import {
+  projectPushTimeRows,
+  pullTimeRows,
+  pushTimeRows,
+  sizeRows,
+} from "../../../content/manifests/list-rows.ts";
+import { deleteManifest } from "../../../content/manifests/manifest-removal.ts";
+import { listByPushTime } from "../../../content/manifests/push-times.ts";
 import { upgrade } from "./upgrade.store.ts";
 
 const library = "library" as ProjectName;

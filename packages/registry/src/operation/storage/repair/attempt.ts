@@ -2,12 +2,12 @@
 
 import { AssertionError, type Env, errorMessage } from "@sampan/env";
 import { unlessAborted } from "@sampan/env/async";
-import { withSnapshot } from "../../../meta/snapshot.ts";
-import type { RepairSource, WantedContent } from "../repair-source.ts";
-import { replaceContent } from "../replacement.ts";
-import type { StoredRecord } from "../stored.store.ts";
-import type { VerificationDeps } from "../verification.ts";
-import { listUsingRepositories } from "./references.store.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { listUsingRepositories } from "../../../content/damage/references.store.ts";
+import type { RepairSource, WantedContent } from "../../../content/damage/repair-source.ts";
+import { replaceContent } from "../../../content/damage/replacement.ts";
+import type { StoredRecord } from "../../../content/damage/stored.store.ts";
+import type { VerificationDeps } from "../../../content/damage/verification.ts";
 
 export interface RepairDeps extends VerificationDeps {
   readonly env: Env;

@@ -4,21 +4,21 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { computeDigest, type Digest } from "@sampan/oci/model";
 import { buildImage, buildIndex } from "@sampan/oci/testing";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { repository } from "../../../base/meta/testing/meta-world.ts";
+import { sbomRecords } from "../../../content/assessments/sbom-records.store.ts";
+import { findStored, listStored } from "../../../content/damage/stored.store.ts";
+import { damage, listMarked } from "../../../content/damage/testing/damaging.ts";
+import { reportSuspect } from "../../../content/damage/verification.ts";
+import { layerOf, storeImage } from "../../../content/lazy-pull/testing/images.ts";
 import { findCopy } from "../../../content/manifests/lazy-copies.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
-import { repository } from "../../../meta/testing/meta-world.ts";
-import { layerOf, storeImage } from "../../lazy-pull/testing/images.ts";
 import {
   openPeer,
   openSite,
   runPolicy,
   type Site,
   until,
-} from "../../replication/testing/sites.ts";
-import { sbomRecords } from "../../sbom/sbom-records.store.ts";
-import { findStored, listStored } from "../stored.store.ts";
-import { damage, listMarked } from "../testing/damaging.ts";
-import { reportSuspect } from "../verification.ts";
+} from "../../../remote/replication/testing/sites.ts";
 
 const manual = { trigger: { type: "manual" }, deletion: false } as const;
 const digestOf = (text: string) => computeDigest(Buffer.from(text));

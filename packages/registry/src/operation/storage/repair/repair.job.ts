@@ -2,13 +2,17 @@
 // each may reach other sources. They work in random order, so they rarely fetch the same content.
 
 import { Semaphore, unlessAborted } from "@sampan/env/async";
-import { type Fail, type Loop, loop } from "../../../meta/loop.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
-import { isReadOnly } from "../../configuration/configuration.store.ts";
-import { listDamaged, readStored, type StoredRecord } from "../stored.store.ts";
-import { verifyStored } from "../verification.ts";
+import { type Fail, type Loop, loop } from "../../../base/meta/loop.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { isReadOnly } from "../../../base/settings/system/configuration.store.ts";
+import { mayRepair } from "../../../content/damage/references.store.ts";
+import {
+  listDamaged,
+  readStored,
+  type StoredRecord,
+} from "../../../content/damage/stored.store.ts";
+import { verifyStored } from "../../../content/damage/verification.ts";
 import { attemptRepair, type RepairDeps, shuffled } from "./attempt.ts";
-import { mayRepair } from "./references.store.ts";
 import { RepairRetries } from "./retries.core.ts";
 
 const pollMs = 5_000;

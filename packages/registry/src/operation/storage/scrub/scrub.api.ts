@@ -1,8 +1,8 @@
 // Shows and starts the scrub.
 
-import { type ApiReply, reply, route } from "../../../management/route.ts";
-import { isoTime } from "../../../management/time.ts";
-import { type ApiScrub, scrubSchema } from "../../../schema/index.ts";
+import { type ApiReply, reply, route } from "../../../access/api/route.ts";
+import { type ApiScrub, scrubSchema } from "../../../base/schema/index.ts";
+import { isoTime } from "../../../base/schema/time.ts";
 import { currentPass, nextStartMs, type Pass } from "./scrub.core.ts";
 import { readScrub, requestScrub, type ScrubRecordDeps } from "./scrub.store.ts";
 

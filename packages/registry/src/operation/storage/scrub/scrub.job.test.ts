@@ -7,19 +7,27 @@ import { SingleFlight } from "@sampan/env/async";
 import { computeDigest } from "@sampan/oci/model";
 import { s3Error } from "@sampan/oci/s3/errors";
 import { buildImage } from "@sampan/oci/testing";
-import { createMemoryBlobs } from "../../../blobs/memory.ts";
-import { overriding } from "../../../blobs/overriding.ts";
-import { readBlobBody } from "../../../blobs/whole-body.ts";
-import { epochRecord } from "../../../meta/epoch.ts";
-import { runLoops } from "../../../meta/loop-runner.ts";
-import { type MetaWorld, repository, value, withMeta } from "../../../meta/testing/meta-world.ts";
-import { createHold } from "../../backup/holds.store.ts";
-import { readHeldBlob } from "../../backup/reading.ts";
-import { type Configuration, checkChange } from "../../configuration/configuration.core.ts";
-import { changeConfiguration } from "../../configuration/configuration.store.ts";
-import { layerOf, storeImage } from "../../lazy-pull/testing/images.ts";
+import { createMemoryBlobs } from "../../../base/blobs/memory.ts";
+import { overriding } from "../../../base/blobs/overriding.ts";
+import { readBlobBody } from "../../../base/blobs/whole-body.ts";
+import { epochRecord } from "../../../base/meta/epoch.ts";
+import { runLoops } from "../../../base/meta/loop-runner.ts";
+import {
+  type MetaWorld,
+  repository,
+  value,
+  withMeta,
+} from "../../../base/meta/testing/meta-world.ts";
+import {
+  type Configuration,
+  checkChange,
+} from "../../../base/settings/system/configuration.core.ts";
+import { changeConfiguration } from "../../../base/settings/system/configuration.store.ts";
+import { damage, listMarked } from "../../../content/damage/testing/damaging.ts";
+import { layerOf, storeImage } from "../../../content/lazy-pull/testing/images.ts";
+import { createHold } from "../../../recovery/backup/holds.store.ts";
+import { readHeldBlob } from "../../../recovery/backup/reading.ts";
 import { contentUnreadable } from "../damage.health.ts";
-import { damage, listMarked } from "../testing/damaging.ts";
 import type { ScrubDeps } from "./pass.ts";
 import { initialState, newPass, nextStartMs } from "./scrub.core.ts";
 import { scrubOverdue } from "./scrub.health.ts";

@@ -1,13 +1,17 @@
 // Plans the undoing of an execution, or of the deletion of repositories.
 
 import type { Reader } from "@sampan/kv/txn";
+import type { Cause } from "../../../base/core/cause.ts";
+import {
+  findProjectById,
+  listProjects,
+  type Project,
+} from "../../../base/settings/projects/projects.store.ts";
+import { listExecutionTags } from "../../../content/tag-history/plans.store.ts";
 import { subjectOfTag } from "../../../content/tags/accessory-tags.ts";
-import type { Cause } from "../../../core/cause.ts";
-import { findProjectById, listProjects, type Project } from "../../projects/projects.store.ts";
-import { listExecutionTags } from "../../tag-history/plans.store.ts";
-import { entriesByPath, repositoryOf } from "../entries/records.store.ts";
-import { entriesOf, findNewestEntry } from "../entries/search.store.ts";
-import { undoneDeletions } from "../restore/restored.store.ts";
+import { entriesByPath, repositoryOf } from "../../../content/trash/entries/records.store.ts";
+import { entriesOf, findNewestEntry } from "../../../content/trash/entries/search.store.ts";
+import { undoneDeletions } from "../../../content/trash/restored.store.ts";
 import {
   allOf,
   conflictStep,

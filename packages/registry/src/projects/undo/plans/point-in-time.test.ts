@@ -2,24 +2,24 @@
 
 import assert from "node:assert/strict";
 import type { Store } from "@sampan/kv/txn";
-import { manifestLinks } from "../../../content/manifests/manifest-records.ts";
-import { movePushTime } from "../../../content/manifests/push-times.ts";
-import { JobLog } from "../../../jobs/job-log.ts";
-import { app } from "../../../management/testing/content.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
+import { app } from "../../../access/api/testing/content.ts";
+import { JobLog } from "../../../base/jobs/job-log.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
 import {
   overlapped,
   repository,
   type TestManifest,
   testImage,
   testIndex,
-} from "../../../meta/testing/meta-world.ts";
-import { createArtifactContent } from "../../artifacts/artifact-content.ts";
-import { setQuota } from "../../quotas/quotas.store.ts";
-import { quotaRecords } from "../../quotas/tables.store.ts";
-import { library, pushAt } from "../../retention/testing/retention-world.ts";
-import { artifacts } from "../../scanning/testing/scan-world.ts";
-import { tagChanges } from "../../tag-history/changes.store.ts";
+} from "../../../base/meta/testing/meta-world.ts";
+import { createArtifactContent } from "../../../content/artifacts/artifact-content.ts";
+import { manifestLinks } from "../../../content/manifests/manifest-records.ts";
+import { movePushTime } from "../../../content/manifests/push-times.ts";
+import { setQuota } from "../../../content/quotas/quotas.store.ts";
+import { quotaRecords } from "../../../content/quotas/tables.store.ts";
+import { tagChanges } from "../../../content/tag-history/changes.store.ts";
+import { library, pushAt } from "../../../delivery/retention/testing/retention-world.ts";
+import { artifacts } from "../../../security/scanning/testing/scan-world.ts";
 import {
   type BinApi,
   checkApi,

@@ -3,18 +3,18 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
+import type { ProjectName } from "../../../base/core/project-name.ts";
+import { ignoreUnreadable } from "../../../base/meta/record-bytes.ts";
+import { rowsIn } from "../../../base/meta/table-scans.ts";
+import { planDeletion } from "../../../content/artifacts/deletion/dependants.store.ts";
+import { manifestName } from "../../../content/gc/untagged.store.ts";
 import { locateBlobs } from "../../../content/manifests/batch-lookups.ts";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
+import { unlimitedBytes } from "../../../content/quotas/quota.core.ts";
+import { isNamedIn, type Named } from "../../../content/quotas/quota-charge.store.ts";
+import { readPrepaidBytes } from "../../../content/quotas/quota-reservations.store.ts";
+import { readQuotas } from "../../../content/quotas/quotas.store.ts";
 import { projectReferencesRange, referenceRows } from "../../../content/references.ts";
-import type { ProjectName } from "../../../core/project-name.ts";
-import { ignoreUnreadable } from "../../../meta/record-bytes.ts";
-import { rowsIn } from "../../../meta/table-scans.ts";
-import { planDeletion } from "../../artifacts/deletion/dependants.store.ts";
-import { manifestName } from "../../gc/untagged.store.ts";
-import { unlimitedBytes } from "../../quotas/quota.core.ts";
-import { isNamedIn, type Named } from "../../quotas/quota-charge.store.ts";
-import { readPrepaidBytes } from "../../quotas/quota-reservations.store.ts";
-import { readQuotas } from "../../quotas/quotas.store.ts";
 import { type Contents, contentsOf, readLiveContents } from "../restore/contents.store.ts";
 import { findSource } from "../restore/entry-writes.store.ts";
 import type { QuotaPlan } from "./quota.core.ts";

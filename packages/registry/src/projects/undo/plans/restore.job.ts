@@ -4,18 +4,18 @@
 
 import { ok } from "@sampan/env";
 import { type Reader, type Snapshot, snapshotAgeMsMax, type Transaction } from "@sampan/kv/txn";
+import { FinalJobError, type JobContext } from "../../../base/jobs/job-kind.ts";
+import { jobExecutions } from "../../../base/jobs/records.store.ts";
+import { runTransaction } from "../../../base/meta/outcome.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { findProject, findProjectById } from "../../../base/settings/projects/projects.store.ts";
+import { readConfiguration } from "../../../base/settings/system/configuration.store.ts";
+import { deleteArtifact } from "../../../content/artifacts/deletion/artifact-removal.store.ts";
 import { manifestLinks, tagRecords } from "../../../content/manifests/manifest-records.ts";
 import { deleteTagUnless } from "../../../content/manifests/manifest-removal.ts";
-import { FinalJobError, type JobContext } from "../../../jobs/job-kind.ts";
-import { jobExecutions } from "../../../jobs/records.store.ts";
-import { runTransaction } from "../../../meta/outcome.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
-import { deleteArtifact } from "../../artifacts/deletion/artifact-removal.store.ts";
-import { readConfiguration } from "../../configuration/configuration.store.ts";
-import { findProject, findProjectById } from "../../projects/projects.store.ts";
-import { unlimitedBytes } from "../../quotas/quota.core.ts";
-import { quotaRecords } from "../../quotas/tables.store.ts";
-import { readTrashPeriod } from "../period/period.store.ts";
+import { unlimitedBytes } from "../../../content/quotas/quota.core.ts";
+import { quotaRecords } from "../../../content/quotas/tables.store.ts";
+import { readTrashPeriod } from "../../../content/trash/period/period.store.ts";
 import { restoreSettings } from "../projects/revival.ts";
 import { restoreArtifacts } from "../restore/artifact.ts";
 import { describeFailure } from "../restore/failure.ts";

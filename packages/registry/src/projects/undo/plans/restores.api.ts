@@ -1,24 +1,24 @@
 // The routes of restore plans and jobs.
 
 import type { XStatic } from "typebox/schema";
-import { listExecutions, startExecution, stopExecution } from "../../../jobs/executions.ts";
-import { type Execution, jobExecutions } from "../../../jobs/records.store.ts";
-import { readLog } from "../../../jobs/runs.ts";
-import { commitFailed, failed } from "../../../management/failure.ts";
-import { pagedReply, pageOf, pageQuery } from "../../../management/paging.ts";
-import type { ApiReply, ApiRequest, Context } from "../../../management/route.ts";
-import { projectParams, read, reply, route } from "../../../management/route.ts";
-import { requestActor } from "../../../management/system-job.ts";
-import { isoTime } from "../../../management/time.ts";
-import { isSequenceNumber } from "../../../meta/settings.ts";
-import { pathParams } from "../../../schema/api.ts";
+import { commitFailed, failed } from "../../../access/api/failure.ts";
+import { pagedReply, pageOf, pageQuery } from "../../../access/api/paging.ts";
+import type { ApiReply, ApiRequest, Context } from "../../../access/api/route.ts";
+import { projectParams, read, reply, route } from "../../../access/api/route.ts";
+import { requestActor } from "../../../access/api/system-job.ts";
+import { listExecutions, startExecution, stopExecution } from "../../../base/jobs/executions.ts";
+import { type Execution, jobExecutions } from "../../../base/jobs/records.store.ts";
+import { readLog } from "../../../base/jobs/runs.ts";
+import { isSequenceNumber } from "../../../base/meta/settings.ts";
+import { pathParams } from "../../../base/schema/api.ts";
 import {
   type ApiRestoreJob,
   arrayOf,
   restoreJobSchema,
   restorePlanSchema,
   restoreRequestSchema,
-} from "../../../schema/index.ts";
+} from "../../../base/schema/index.ts";
+import { isoTime } from "../../../base/schema/time.ts";
 import { executionFor, type RestoreAttributes, restoreJob } from "./queue.ts";
 import { access, authorizeRestore, type RestoreRequest, selectionOf } from "./selection.api.ts";
 

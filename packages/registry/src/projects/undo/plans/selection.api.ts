@@ -2,19 +2,19 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
-import type { Identity } from "../../../auth/auth.ts";
+import { authorize } from "../../../access/api/authorization.ts";
+import { commitFailed, failed } from "../../../access/api/failure.ts";
+import { type ApiReply, type ApiRequest, type Context, read } from "../../../access/api/route.ts";
+import type { Identity } from "../../../access/auth/auth.ts";
+import type { Cause } from "../../../base/core/cause.ts";
+import { jobExecutions } from "../../../base/jobs/records.store.ts";
+import { type ApiRestoreRequest, restoreRequestSchema } from "../../../base/schema/index.ts";
+import { isoTime } from "../../../base/schema/time.ts";
 import { finishProjectDeletions } from "../../../content/repositories/repository-removal.ts";
-import type { Cause } from "../../../core/cause.ts";
-import { jobExecutions } from "../../../jobs/records.store.ts";
-import { authorize } from "../../../management/authorization.ts";
-import { commitFailed, failed } from "../../../management/failure.ts";
-import { type ApiReply, type ApiRequest, type Context, read } from "../../../management/route.ts";
-import { isoTime } from "../../../management/time.ts";
-import { type ApiRestoreRequest, restoreRequestSchema } from "../../../schema/index.ts";
-import { findExecution as findReplication } from "../../replication/executions/executions.store.ts";
-import { findPolicy, retentionJob } from "../../retention/records.store.ts";
-import { completeSinceMs } from "../../tag-history/horizon.store.ts";
-import { pathOf } from "../entries/keys.store.ts";
+import { completeSinceMs } from "../../../content/tag-history/horizon.store.ts";
+import { pathOf } from "../../../content/trash/entries/keys.store.ts";
+import { findPolicy, retentionJob } from "../../../delivery/retention/records.store.ts";
+import { findExecution as findReplication } from "../../../remote/replication/executions/executions.store.ts";
 import { mayDeleteIn, repositoryNamed } from "../restore/restore.api.ts";
 import type { Selection } from "./steps.store.ts";
 

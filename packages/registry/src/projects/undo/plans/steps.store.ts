@@ -3,14 +3,18 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
+import type { Cause } from "../../../base/core/cause.ts";
+import { type ApiRestoreStep, restoreItemsMax } from "../../../base/schema/restore.ts";
+import type { Project } from "../../../base/settings/projects/projects.store.ts";
+import { readImmutableTags } from "../../../content/immutability/immutable-tags.store.ts";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
 import { manifestLinks } from "../../../content/manifests/manifest-records.ts";
 import { findAnyTag } from "../../../content/manifests/salvage.ts";
-import type { Cause } from "../../../core/cause.ts";
-import { type ApiRestoreStep, restoreItemsMax } from "../../../schema/restore.ts";
-import { readImmutableTags } from "../../immutability/immutable-tags.store.ts";
-import type { Project } from "../../projects/projects.store.ts";
-import { entryTagsOf, repositoryOf, type TrashEntry } from "../entries/records.store.ts";
+import {
+  entryTagsOf,
+  repositoryOf,
+  type TrashEntry,
+} from "../../../content/trash/entries/records.store.ts";
 import { findSource } from "../restore/entry-writes.store.ts";
 import type {
   Restoration,

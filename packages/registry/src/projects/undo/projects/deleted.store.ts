@@ -4,31 +4,36 @@
 
 import { type Clock, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
-import type { ProjectName } from "../../../core/project-name.ts";
-import { Ages, readAge } from "../../../meta/ages/ages.ts";
-import { type CommitFailure, runTransaction } from "../../../meta/outcome.ts";
-import { ignoreUnreadable, readable } from "../../../meta/record-bytes.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
-import { deletePage } from "../../../meta/table-scans.ts";
-import { purgeProjectRecords } from "../../areas/project-tables.ts";
-import { immutableRules } from "../../immutability/immutable-tags.store.ts";
-import { listGroupMembers, listMembers } from "../../members/members.store.ts";
-import { listPolicies as listPreheatPolicies } from "../../preheat/records.store.ts";
+import { listGroupMembers, listMembers } from "../../../access/members/members.store.ts";
+import { keptRobots } from "../../../access/robots/kept-robots.store.ts";
+import type { ProjectName } from "../../../base/core/project-name.ts";
+import { Ages, readAge } from "../../../base/meta/ages/ages.ts";
+import { type CommitFailure, runTransaction } from "../../../base/meta/outcome.ts";
+import { ignoreUnreadable, readable } from "../../../base/meta/record-bytes.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { deletePage } from "../../../base/meta/table-scans.ts";
 import {
   type DeletedProject,
   deletedProjects,
   keptProjects,
   keptSettings,
-} from "../../projects/deleted-projects.store.ts";
-import type { Project } from "../../projects/projects.store.ts";
-import { unlimitedBytes } from "../../quotas/quota.core.ts";
-import { quotaRecords } from "../../quotas/tables.store.ts";
-import { findPolicy } from "../../retention/records.store.ts";
-import { keptRobots } from "../../robots/kept-robots.store.ts";
-import { scannerChoices } from "../../scanners/registrations.store.ts";
-import { listPolicies as listWebhooks } from "../../webhooks/policies.store.ts";
-import { listedEntries } from "../entries/records.store.ts";
-import { keptMsOf, keptSince, periodStartMs, readTrashPeriod } from "../period/period.store.ts";
+} from "../../../base/settings/projects/deleted-projects.store.ts";
+import type { Project } from "../../../base/settings/projects/projects.store.ts";
+import { immutableRules } from "../../../content/immutability/immutable-tags.store.ts";
+import { unlimitedBytes } from "../../../content/quotas/quota.core.ts";
+import { quotaRecords } from "../../../content/quotas/tables.store.ts";
+import { listedEntries } from "../../../content/trash/entries/records.store.ts";
+import {
+  keptMsOf,
+  keptSince,
+  periodStartMs,
+  readTrashPeriod,
+} from "../../../content/trash/period/period.store.ts";
+import { listPolicies as listPreheatPolicies } from "../../../delivery/preheat/records.store.ts";
+import { findPolicy } from "../../../delivery/retention/records.store.ts";
+import { listPolicies as listWebhooks } from "../../../delivery/webhooks/policies.store.ts";
+import { scannerChoices } from "../../../security/scanners/registrations.store.ts";
+import { purgeProjectRecords } from "../../tables.ts";
 import type { Setting } from "./tables.store.ts";
 
 /** The records that are copied as they are. Their order is stored. */

@@ -1,14 +1,13 @@
 // Lists, restores and purges deleted projects.
 
 import type { XStatic } from "typebox/schema";
-import { parseProjectName } from "../../../core/project-name.ts";
-import { commitFailed, failed } from "../../../management/failure.ts";
-import { type PageQuery, pagedReply, pageQuery } from "../../../management/paging.ts";
-import type { ApiReply, ApiRequest, Context, ListReply } from "../../../management/route.ts";
-import { read, reply, route } from "../../../management/route.ts";
-import { requestActor } from "../../../management/system-job.ts";
-import { isoTime } from "../../../management/time.ts";
-import { pathParams } from "../../../schema/api.ts";
+import { commitFailed, failed } from "../../../access/api/failure.ts";
+import { type PageQuery, pagedReply, pageQuery } from "../../../access/api/paging.ts";
+import type { ApiReply, ApiRequest, Context, ListReply } from "../../../access/api/route.ts";
+import { read, reply, route } from "../../../access/api/route.ts";
+import { requestActor } from "../../../access/api/system-job.ts";
+import { parseProjectName } from "../../../base/core/project-name.ts";
+import { pathParams } from "../../../base/schema/api.ts";
 import {
   type ApiDeletedProject,
   type ApiProjectRestore,
@@ -18,12 +17,16 @@ import {
   projectRestoreSchema,
   purgedSchema,
   restoredProjectSchema,
-} from "../../../schema/index.ts";
-import { deletedProjects, findDeletedProject } from "../../projects/deleted-projects.store.ts";
-import { nameRule } from "../../projects/projects.api.ts";
-import { findProject } from "../../projects/projects.store.ts";
-import { denyRestoredName } from "../../routing/refusals.api.ts";
-import { auditPurge, purgeEntries } from "../entries/purge.store.ts";
+} from "../../../base/schema/index.ts";
+import { isoTime } from "../../../base/schema/time.ts";
+import {
+  deletedProjects,
+  findDeletedProject,
+} from "../../../base/settings/projects/deleted-projects.store.ts";
+import { findProject } from "../../../base/settings/projects/projects.store.ts";
+import { auditPurge, purgeEntries } from "../../../content/trash/entries/purge.store.ts";
+import { denyRestoredName } from "../../../remote/routing/refusals.api.ts";
+import { nameRule } from "../../lifecycle/projects.api.ts";
 import { apiJob } from "../plans/restores.api.ts";
 import { expiryMsOf, forgetProject } from "./deleted.store.ts";
 

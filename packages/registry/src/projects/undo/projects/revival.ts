@@ -3,40 +3,48 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { ProjectName } from "../../../core/project-name.ts";
-import type { Actor } from "../../../events/actor.ts";
-import { createOutbox } from "../../../events/outbox.ts";
-import { addExecution, lineUpForJobNumbers, listExecutions } from "../../../jobs/executions.ts";
-import { FinalJobError } from "../../../jobs/job-kind.ts";
-import type { Execution } from "../../../jobs/records.store.ts";
-import { type CommitFailure, runTransaction } from "../../../meta/outcome.ts";
-import { readable } from "../../../meta/record-bytes.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
-import { rowsIn } from "../../../meta/table-scans.ts";
-import { isReadOnly } from "../../configuration/configuration.store.ts";
-import { findGroupById } from "../../groups/group-records.store.ts";
-import { restoreLabel } from "../../labels/labels.store.ts";
-import { addMember } from "../../members/members.store.ts";
+import { findGroupById } from "../../../access/groups/group-records.store.ts";
+import { addMember } from "../../../access/members/members.store.ts";
+import { findUserById } from "../../../access/users/users.store.ts";
+import type { ProjectName } from "../../../base/core/project-name.ts";
+import type { Actor } from "../../../base/events/actor.ts";
+import { createOutbox } from "../../../base/events/outbox.ts";
 import {
-  removePolicy as removePreheatPolicy,
-  savePolicy as savePreheatPolicy,
-} from "../../preheat/policies.ts";
-import { listPolicies as listPreheatPolicies } from "../../preheat/records.store.ts";
+  addExecution,
+  lineUpForJobNumbers,
+  listExecutions,
+} from "../../../base/jobs/executions.ts";
+import { FinalJobError } from "../../../base/jobs/job-kind.ts";
+import type { Execution } from "../../../base/jobs/records.store.ts";
+import { type CommitFailure, runTransaction } from "../../../base/meta/outcome.ts";
+import { readable } from "../../../base/meta/record-bytes.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { rowsIn } from "../../../base/meta/table-scans.ts";
 import {
   findDeletedProject,
   keptProjects,
   keptSettings,
-} from "../../projects/deleted-projects.store.ts";
-import { insertProject } from "../../projects/project-creation.store.ts";
-import { findProject, findProjectById, type Project } from "../../projects/projects.store.ts";
-import { addQuota } from "../../quotas/quotas.store.ts";
+} from "../../../base/settings/projects/deleted-projects.store.ts";
+import {
+  findProject,
+  findProjectById,
+  type Project,
+} from "../../../base/settings/projects/projects.store.ts";
+import { isReadOnly } from "../../../base/settings/system/configuration.store.ts";
+import { restoreLabel } from "../../../content/labels/labels.store.ts";
+import { addQuota } from "../../../content/quotas/quotas.store.ts";
+import {
+  removePolicy as removePreheatPolicy,
+  savePolicy as savePreheatPolicy,
+} from "../../../delivery/preheat/policies.ts";
+import { listPolicies as listPreheatPolicies } from "../../../delivery/preheat/records.store.ts";
 import {
   removePolicy as removeRetentionPolicy,
   savePolicy as saveRetentionPolicy,
-} from "../../retention/policies.ts";
-import { findPolicy } from "../../retention/records.store.ts";
-import { findUserById } from "../../users/users.store.ts";
-import { savePolicy as saveWebhook } from "../../webhooks/policies.store.ts";
+} from "../../../delivery/retention/policies.ts";
+import { findPolicy } from "../../../delivery/retention/records.store.ts";
+import { savePolicy as saveWebhook } from "../../../delivery/webhooks/policies.store.ts";
+import { insertProject } from "../../lifecycle/project-creation.store.ts";
 import { executionFor } from "../plans/queue.ts";
 import { keysByName } from "./deleted.store.ts";
 import { restoreRobots } from "./robots.store.ts";

@@ -1,10 +1,10 @@
 // The robots of a deleted project.
 
 import { deepEqual, equal, ok } from "node:assert/strict";
-import { basic } from "../../../auth/testing/auth-world.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
-import { keptRobots } from "../../robots/kept-robots.store.ts";
-import { workloadRules } from "../../workload-identity/tables.store.ts";
+import { basic } from "../../../access/auth/testing/auth-world.ts";
+import { keptRobots } from "../../../access/robots/kept-robots.store.ts";
+import { workloadRules } from "../../../access/workload-identity/tables.store.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
 import { checkApi } from "../testing/restore-world.ts";
 
 const robotOf = (name: string, namespace = "team") => ({

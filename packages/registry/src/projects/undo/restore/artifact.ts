@@ -4,22 +4,23 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
+import { runTransaction } from "../../../base/meta/outcome.ts";
+import { isUnreadable } from "../../../base/meta/record-bytes.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { findProject } from "../../../base/settings/projects/projects.store.ts";
+import { readConfiguration } from "../../../base/settings/system/configuration.store.ts";
 import { projectDeletions } from "../../../content/gc/tables.ts";
+import { noteRefusal } from "../../../content/quotas/quotas.store.ts";
+import { quotaRecords } from "../../../content/quotas/tables.store.ts";
 import { repositoryRecords } from "../../../content/repositories/repositories.ts";
 import {
   finishDeletion,
   isBeingDeleted,
   withReleasedQuota,
 } from "../../../content/repositories/repository-removal.ts";
-import { runTransaction } from "../../../meta/outcome.ts";
-import { isUnreadable } from "../../../meta/record-bytes.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
-import { readConfiguration } from "../../configuration/configuration.store.ts";
-import { findProject } from "../../projects/projects.store.ts";
-import { noteRefusal } from "../../quotas/quotas.store.ts";
-import { quotaRecords } from "../../quotas/tables.store.ts";
-import { compareRestoredNames } from "../../routing/shared-names.ts";
-import { listedEntries } from "../entries/records.store.ts";
+import { listedEntries } from "../../../content/trash/entries/records.store.ts";
+import { restoredArtifacts } from "../../../content/trash/restored.store.ts";
+import { compareRestoredNames } from "../../../remote/routing/shared-names.ts";
 import { entryWrites, findSource } from "./entry-writes.store.ts";
 import { sharedKeysMax, type Write } from "./member-writes.store.ts";
 import {
@@ -30,7 +31,6 @@ import {
   type Restorer,
   type Source,
 } from "./restoration.store.ts";
-import { restoredArtifacts } from "./restored.store.ts";
 
 export type RestoreOutcome = Result<Restored, RestoreFailure>;
 

@@ -10,7 +10,7 @@ import {
   membersOf,
   type TrashEntry,
   type TrashMember,
-} from "../entries/records.store.ts";
+} from "../../../content/trash/entries/records.store.ts";
 import type { Restoration, Source } from "./restoration.store.ts";
 
 export type Contents = Pick<TrashMember, "digest" | "bytes" | "blobs">;

@@ -3,12 +3,12 @@
 // signatures, and a copy finds its original.
 
 import { type Key, type Reader, readKeysMax, type Transaction } from "@sampan/kv/txn";
+import { putDescription } from "../../../content/artifacts/repositories/repository-descriptions.store.ts";
 import { manifestLinks, tagRecords } from "../../../content/manifests/manifest-records.ts";
 import { findListedManifest } from "../../../content/manifests/manifests.ts";
 import { repositoryDescriptions } from "../../../content/repositories/repositories.ts";
 import { manifestTags } from "../../../content/tags/tag-times.ts";
-import { putDescription } from "../../artifacts/repositories/repository-descriptions.store.ts";
-import { pathOf } from "../entries/keys.store.ts";
+import { pathOf } from "../../../content/trash/entries/keys.store.ts";
 import {
   deletedDescriptions,
   entryTagsOf,
@@ -16,9 +16,14 @@ import {
   isAttachedCopy,
   type TrashEntry,
   type TrashMember,
-} from "../entries/records.store.ts";
-import { unlistEntry } from "../entries/removal.store.ts";
-import { findNewestEntry } from "../entries/search.store.ts";
+} from "../../../content/trash/entries/records.store.ts";
+import { unlistEntry } from "../../../content/trash/entries/removal.store.ts";
+import { findNewestEntry } from "../../../content/trash/entries/search.store.ts";
+import {
+  type RestoredRecord,
+  restoredArtifacts,
+  undoneDeletions,
+} from "../../../content/trash/restored.store.ts";
 import { contentsOf, restoredMembers } from "./contents.store.ts";
 import { memberWrites, type Write } from "./member-writes.store.ts";
 import {
@@ -29,7 +34,6 @@ import {
   type Source,
   type TagRestore,
 } from "./restoration.store.ts";
-import { type RestoredRecord, restoredArtifacts, undoneDeletions } from "./restored.store.ts";
 import { isWithdrawnSince, undoesWithdrawal } from "./withdrawals.store.ts";
 
 /** Returns null if there is nothing to restore from. */

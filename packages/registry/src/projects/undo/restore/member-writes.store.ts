@@ -3,9 +3,19 @@
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest, Manifest, RepositoryName } from "@sampan/oci/model";
+import { getGroups } from "../../../base/meta/groups.ts";
+import { live } from "../../../base/meta/record-state.ts";
+import { restoreItemsMax } from "../../../base/schema/restore.ts";
+import { sbomRecords } from "../../../content/assessments/sbom-records.store.ts";
 import { putLink, rescueBlob } from "../../../content/blobs/blob-links.ts";
 import { blobRecords } from "../../../content/blobs/blob-records.ts";
 import { addWork } from "../../../content/gc/work-queue.ts";
+import {
+  artifactLabelsMax,
+  labelIdsOf,
+  writeArtifactLabel,
+} from "../../../content/labels/artifact-labels.store.ts";
+import { findLabels } from "../../../content/labels/labels.store.ts";
 import { readContents } from "../../../content/manifests/batch-lookups.ts";
 import { manifestOutlines, outlineOf } from "../../../content/manifests/content-records.ts";
 import { type CopyOrigin, findOrigin, mayAttach } from "../../../content/manifests/lazy-copies.ts";
@@ -16,22 +26,12 @@ import {
   tagRecords,
 } from "../../../content/manifests/manifest-records.ts";
 import { presenceAfterRestore } from "../../../content/manifests/presence.ts";
+import { putPullTime } from "../../../content/pulls/pulls.store.ts";
 import { blobLinks } from "../../../content/references.ts";
 import { recordFormerAccessory, subjectOfTag } from "../../../content/tags/accessory-tags.ts";
 import { putTagPulls } from "../../../content/tags/tag-times.ts";
-import { getGroups } from "../../../meta/groups.ts";
-import { live } from "../../../meta/record-state.ts";
-import { restoreItemsMax } from "../../../schema/restore.ts";
-import {
-  artifactLabelsMax,
-  labelIdsOf,
-  writeArtifactLabel,
-} from "../../labels/artifact-labels.store.ts";
-import { findLabels } from "../../labels/labels.store.ts";
-import { putPullTime } from "../../pulls/pulls.store.ts";
-import { isLeftToDockerHub } from "../../routing/mirrored-names.store.ts";
-import { sbomRecords } from "../../sbom/sbom-records.store.ts";
-import { isAttachedCopy, type TrashMember } from "../entries/records.store.ts";
+import { isAttachedCopy, type TrashMember } from "../../../content/trash/entries/records.store.ts";
+import { isLeftToDockerHub } from "../../../remote/routing/mirrored-names.store.ts";
 import {
   type Restoration,
   type Restored,

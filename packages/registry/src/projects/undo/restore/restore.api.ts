@@ -8,15 +8,8 @@ import {
   type RepositoryName,
   type Tag,
 } from "@sampan/oci/model";
-import { actorOf, type Identity } from "../../../auth/auth.ts";
-import { subjectIn } from "../../../auth/permissions/permissions.ts";
-import type { ReachableProject } from "../../../auth/permissions/visible-projects.ts";
-import { finishProjectDeletions } from "../../../content/repositories/repository-removal.ts";
-import { readTagState } from "../../../content/tags/tag-versions.ts";
-import { projectOf } from "../../../core/project-name.ts";
-import { mayUseRepository } from "../../../core/rbac.ts";
-import { commitFailed, failed } from "../../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context } from "../../../management/route.ts";
+import { commitFailed, failed } from "../../../access/api/failure.ts";
+import type { ApiReply, ApiRequest, Context } from "../../../access/api/route.ts";
 import {
   projectIn,
   projectParams,
@@ -24,17 +17,32 @@ import {
   read,
   reply,
   route,
-} from "../../../management/route.ts";
+} from "../../../access/api/route.ts";
+import { actorOf, type Identity } from "../../../access/auth/auth.ts";
+import { subjectIn } from "../../../access/auth/permissions/permissions.ts";
+import type { ReachableProject } from "../../../access/auth/permissions/visible-projects.ts";
+import { projectOf } from "../../../base/core/project-name.ts";
+import { mayUseRepository } from "../../../base/core/rbac.ts";
 import {
   type ApiEntryRestore,
   type ApiRestored,
   entryRestoreSchema,
   restoredSchema,
-} from "../../../schema/index.ts";
-import type { Project } from "../../projects/projects.store.ts";
-import { pathOf } from "../entries/keys.store.ts";
-import { findEntry, repositoryOf, type TrashEntry } from "../entries/records.store.ts";
-import { completeDigest, entriesOf, findNewestEntry } from "../entries/search.store.ts";
+} from "../../../base/schema/index.ts";
+import type { Project } from "../../../base/settings/projects/projects.store.ts";
+import { finishProjectDeletions } from "../../../content/repositories/repository-removal.ts";
+import { readTagState } from "../../../content/tags/tag-versions.ts";
+import { pathOf } from "../../../content/trash/entries/keys.store.ts";
+import {
+  findEntry,
+  repositoryOf,
+  type TrashEntry,
+} from "../../../content/trash/entries/records.store.ts";
+import {
+  completeDigest,
+  entriesOf,
+  findNewestEntry,
+} from "../../../content/trash/entries/search.store.ts";
 import { describeFailure } from "./failure.ts";
 import type { Restorer } from "./restoration.store.ts";
 

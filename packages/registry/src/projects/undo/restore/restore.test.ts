@@ -6,12 +6,10 @@ import test from "node:test";
 import type { Store } from "@sampan/kv/txn";
 import { strictCalm, strictStorm } from "@sampan/kv/txn/strict";
 import { debianLayer } from "@sampan/scanner/testing";
-import { findBlob } from "../../../content/blobs/blob-links.ts";
-import { deleteTag } from "../../../content/manifests/manifest-removal.ts";
-import { codeOf } from "../../../management/testing/api-world.ts";
-import { app } from "../../../management/testing/content.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
-import { brokenInvariants } from "../../../meta/testing/invariants.ts";
+import { codeOf } from "../../../access/api/testing/api-world.ts";
+import { app } from "../../../access/api/testing/content.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { brokenInvariants } from "../../../base/meta/testing/invariants.ts";
 import {
   failure,
   overlapped,
@@ -23,12 +21,15 @@ import {
   testIndex,
   undeterminedOnce,
   value,
-} from "../../../meta/testing/meta-world.ts";
-import { changeConfiguration } from "../../configuration/configuration.store.ts";
-import { deleteUntagged } from "../../gc/untagged.ts";
-import { deleteRepository } from "../../projects/repository-deletion.store.ts";
-import { setQuota } from "../../quotas/quotas.store.ts";
-import { caughtUp, openSite, until } from "../../replication/testing/sites.ts";
+} from "../../../base/meta/testing/meta-world.ts";
+import { changeConfiguration } from "../../../base/settings/system/configuration.store.ts";
+import { findBlob } from "../../../content/blobs/blob-links.ts";
+import { deleteUntagged } from "../../../content/gc/untagged.ts";
+import { deleteTag } from "../../../content/manifests/manifest-removal.ts";
+import { setQuota } from "../../../content/quotas/quotas.store.ts";
+import { deleteRepository } from "../../../content/repositories/repository-deletion.store.ts";
+import { removeEntry } from "../../../content/trash/entries/removal.store.ts";
+import { sparedMs } from "../../../content/trash/restored.store.ts";
 import {
   dayMs,
   exists,
@@ -37,10 +38,14 @@ import {
   ruleOf,
   runPolicy,
   setPolicy,
-} from "../../retention/testing/retention-world.ts";
-import { artifacts, check as checkScanning, hasEnded } from "../../scanning/testing/scan-world.ts";
-import { listSigners } from "../../signing/signers.store.ts";
-import { removeEntry } from "../entries/removal.store.ts";
+} from "../../../delivery/retention/testing/retention-world.ts";
+import { caughtUp, openSite, until } from "../../../remote/replication/testing/sites.ts";
+import {
+  artifacts,
+  check as checkScanning,
+  hasEnded,
+} from "../../../security/scanning/testing/scan-world.ts";
+import { listSigners } from "../../../security/signing/signers.store.ts";
 import { expireDeletedProjects } from "../projects/deleted.store.ts";
 import {
   attestationTag,
@@ -53,7 +58,6 @@ import {
   pushSigned,
   turnOn,
 } from "../testing/restore-world.ts";
-import { sparedMs } from "./restored.store.ts";
 
 checkBin(
   "an image comes back whole despite conflicts and undetermined commits",

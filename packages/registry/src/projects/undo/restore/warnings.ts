@@ -2,11 +2,11 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import type { Project } from "../../projects/projects.store.ts";
-import { rulesFor } from "../../retention/evaluation.core.ts";
-import { findPolicy } from "../../retention/records.store.ts";
-import { policyOf } from "../../vulnerability-policy/policy.core.ts";
-import { sparedMs } from "./restored.store.ts";
+import type { Project } from "../../../base/settings/projects/projects.store.ts";
+import { sparedMs } from "../../../content/trash/restored.store.ts";
+import { rulesFor } from "../../../delivery/retention/evaluation.core.ts";
+import { findPolicy } from "../../../delivery/retention/records.store.ts";
+import { policyOf } from "../../../security/vulnerability-policy/policy.core.ts";
 
 export const replicationWarning =
   "The replication policy may repeat this change; check the policy and its source.";

@@ -1,11 +1,11 @@
 // The permission to push does not bring back a signature or an attestation that was deleted by itself.
 
 import assert from "node:assert/strict";
+import { codeOf } from "../../../access/api/testing/api-world.ts";
+import { repository, tag, testImage, value } from "../../../base/meta/testing/meta-world.ts";
+import { deleteArtifact } from "../../../content/artifacts/deletion/artifact-removal.store.ts";
 import { deleteTag } from "../../../content/manifests/manifest-removal.ts";
-import { codeOf } from "../../../management/testing/api-world.ts";
-import { repository, tag, testImage, value } from "../../../meta/testing/meta-world.ts";
-import { deleteArtifact } from "../../artifacts/deletion/artifact-removal.store.ts";
-import { pushAt } from "../../retention/testing/retention-world.ts";
+import { pushAt } from "../../../delivery/retention/testing/retention-world.ts";
 import {
   attestationTag,
   type BinApi,

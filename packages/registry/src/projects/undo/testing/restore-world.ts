@@ -5,12 +5,12 @@ import test from "node:test";
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import { strictCalm } from "@sampan/kv/txn/strict";
-import type { BlobStore } from "../../../blobs/blobs.ts";
-import { createMemoryBlobs } from "../../../blobs/memory.ts";
-import { type Api, check } from "../../../management/testing/api-world.ts";
-import { app } from "../../../management/testing/content.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
-import { brokenInvariants } from "../../../meta/testing/invariants.ts";
+import { type Api, check } from "../../../access/api/testing/api-world.ts";
+import { app } from "../../../access/api/testing/content.ts";
+import type { BlobStore } from "../../../base/blobs/blobs.ts";
+import { createMemoryBlobs } from "../../../base/blobs/memory.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { brokenInvariants } from "../../../base/meta/testing/invariants.ts";
 import {
   blobBytes,
   type MetaWorld,
@@ -20,13 +20,19 @@ import {
   testIndex,
   value,
   withMeta,
-} from "../../../meta/testing/meta-world.ts";
-import { createArtifactContent } from "../../artifacts/artifact-content.ts";
-import { deleteArtifact } from "../../artifacts/deletion/artifact-removal.store.ts";
-import { until } from "../../replication/testing/sites.ts";
-import { dayMs, exists, library, pushAt, ruleOf } from "../../retention/testing/retention-world.ts";
-import { listEntries } from "../entries/search.store.ts";
-import { saveTrashSettings } from "../period/period.store.ts";
+} from "../../../base/meta/testing/meta-world.ts";
+import { createArtifactContent } from "../../../content/artifacts/artifact-content.ts";
+import { deleteArtifact } from "../../../content/artifacts/deletion/artifact-removal.store.ts";
+import { listEntries } from "../../../content/trash/entries/search.store.ts";
+import { saveTrashSettings } from "../../../content/trash/period/period.store.ts";
+import {
+  dayMs,
+  exists,
+  library,
+  pushAt,
+  ruleOf,
+} from "../../../delivery/retention/testing/retention-world.ts";
+import { until } from "../../../remote/replication/testing/sites.ts";
 import { readTag } from "../plans/steps.store.ts";
 import { restoreArtifact } from "../restore/artifact.ts";
 

@@ -4,14 +4,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { openEmbeddedStore } from "@sampan/kv/embedded";
 import { createMemoryEngine } from "@sampan/kv/engine/memory";
-import { createMemoryBlobs } from "../../../blobs/memory.ts";
-import type { ProjectName } from "../../../core/project-name.ts";
-import { createSequencer } from "../../../events/sequencer.ts";
-import { readEpoch } from "../../../meta/epoch.ts";
-import type { Loop } from "../../../meta/loop.ts";
-import { runLoops } from "../../../meta/loop-runner.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
-import { brokenInvariants, entriesOf } from "../../../meta/testing/invariants.ts";
+import { createMemoryBlobs } from "../../../base/blobs/memory.ts";
+import type { ProjectName } from "../../../base/core/project-name.ts";
+import { createSequencer } from "../../../base/events/sequencer.ts";
+import { readEpoch } from "../../../base/meta/epoch.ts";
+import type { Loop } from "../../../base/meta/loop.ts";
+import { runLoops } from "../../../base/meta/loop-runner.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { brokenInvariants, entriesOf } from "../../../base/meta/testing/invariants.ts";
 import {
   type MetaWorld,
   nowMs,
@@ -21,15 +21,15 @@ import {
   testImage,
   value,
   withMeta,
-} from "../../../meta/testing/meta-world.ts";
-import { deleteArtifact } from "../../artifacts/deletion/artifact-removal.store.ts";
-import { changeConfiguration } from "../../configuration/configuration.store.ts";
+} from "../../../base/meta/testing/meta-world.ts";
+import { changeConfiguration } from "../../../base/settings/system/configuration.store.ts";
+import { deleteArtifact } from "../../../content/artifacts/deletion/artifact-removal.store.ts";
+import { mayRepair } from "../../../content/damage/references.store.ts";
+import { saveTrashSettings } from "../../../content/trash/period/period.store.ts";
 import { JournalWriter } from "../../journal/writer.job.ts";
 import { watchStores } from "../../lost-commits/stores.ts";
 import { skipLostNumbers } from "../../numbers/skipping.ts";
-import { mayRepair } from "../../storage/repair/references.store.ts";
-import { saveTrashSettings } from "../../trash/period/period.store.ts";
-import { createComparisonFeature, createPurgeGate } from "../index.ts";
+import { createComparisonFeature, createPurgeGate } from "../feature.ts";
 import { listHolders } from "../purge.store.ts";
 
 export const app = repository("library/app");

@@ -3,14 +3,14 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import type { Transaction } from "@sampan/kv/txn";
-import type { BlobStore } from "../../../blobs/blobs.ts";
-import { createMemoryBlobs } from "../../../blobs/memory.ts";
-import { overriding } from "../../../blobs/overriding.ts";
-import { createSequencer } from "../../../events/sequencer.ts";
-import { epochRecord } from "../../../meta/epoch.ts";
-import { under } from "../../../meta/keys.ts";
-import type { Loop } from "../../../meta/loop.ts";
-import { runLoops } from "../../../meta/loop-runner.ts";
+import type { BlobStore } from "../../../base/blobs/blobs.ts";
+import { createMemoryBlobs } from "../../../base/blobs/memory.ts";
+import { overriding } from "../../../base/blobs/overriding.ts";
+import { createSequencer } from "../../../base/events/sequencer.ts";
+import { epochRecord } from "../../../base/meta/epoch.ts";
+import { under } from "../../../base/meta/keys.ts";
+import type { Loop } from "../../../base/meta/loop.ts";
+import { runLoops } from "../../../base/meta/loop-runner.ts";
 import {
   type MetaWorld,
   nowMs,
@@ -19,10 +19,10 @@ import {
   testImage,
   value,
   withMeta,
-} from "../../../meta/testing/meta-world.ts";
-import { createLabel } from "../../labels/labels.store.ts";
+} from "../../../base/meta/testing/meta-world.ts";
+import { createLabel } from "../../../content/labels/labels.store.ts";
 import { hasHistory, type StoredEntry } from "../entries.core.ts";
-import { createJournalFeature } from "../index.ts";
+import { createJournalFeature } from "../feature.ts";
 import { listJournal, openJournal } from "../reader.ts";
 import { scanEntries } from "../records.store.ts";
 import { withFillRequest } from "../state.core.ts";

@@ -5,7 +5,7 @@ import { blobRecords } from "../../../content/blobs/blob-records.ts";
 import { hasPrefix } from "../../backup/backed-up.store.ts";
 import { commitCounters } from "../tables.store.ts";
 
-export { readEpoch } from "../../../meta/epoch.ts";
+export { readEpoch } from "../../../base/meta/epoch.ts";
 export { openJournal } from "../../journal/reader.ts";
 export { type Alteration, withAlteredJournal } from "../../rebuild/testing/altered-journal.ts";
 export { type Inventory, readInventory } from "../../rebuild/testing/inventory.ts";

@@ -1,7 +1,7 @@
 // Hides facts of the journal from its readers, so that the simulation can show that it needs them.
 
-import type { BlobStore } from "../../../blobs/blobs.ts";
-import { overriding } from "../../../blobs/overriding.ts";
+import type { BlobStore } from "../../../base/blobs/blobs.ts";
+import { overriding } from "../../../base/blobs/overriding.ts";
 import type { StoredEntry } from "../../journal/entries.core.ts";
 import { decodeFile, decodeRow, encodeFile, encodeRow, type Line } from "../../journal/format.ts";
 

@@ -1,13 +1,13 @@
 // Lists everything in a small metadata store that a rebuild must bring back, for the simulation.
 
 import type { Range, Reader } from "@sampan/kv/txn";
+import type { TableReads } from "../../../base/meta/table.ts";
+import { keptProjects } from "../../../base/settings/projects/deleted-projects.store.ts";
+import { projectRecords } from "../../../base/settings/projects/tables.store.ts";
+import { labelRecords, manifestLabels } from "../../../content/labels/tables.store.ts";
 import { manifestLinks, tagRecords } from "../../../content/manifests/manifest-records.ts";
 import { repositoryRecords } from "../../../content/repositories/repositories.ts";
-import type { TableReads } from "../../../meta/table.ts";
-import { labelRecords, manifestLabels } from "../../labels/tables.store.ts";
-import { keptProjects } from "../../projects/deleted-projects.store.ts";
-import { projectRecords } from "../../projects/tables.store.ts";
-import { entriesByMember, listedEntries } from "../../trash/entries/records.store.ts";
+import { entriesByMember, listedEntries } from "../../../content/trash/entries/records.store.ts";
 
 export type Inventory = Awaited<ReturnType<typeof readInventory>>;
 

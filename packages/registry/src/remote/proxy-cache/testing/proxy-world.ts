@@ -19,9 +19,9 @@ import {
   type TestImage,
   type TestLayer,
 } from "@sampan/oci/testing";
-import { createFilesystemBlobs } from "../../../blobs/filesystem.ts";
-import { createMemoryBlobs } from "../../../blobs/memory.ts";
-import { createHttpClient } from "../../../distribution/testing/http-client.ts";
+import { createFilesystemBlobs } from "../../../base/blobs/filesystem.ts";
+import { createMemoryBlobs } from "../../../base/blobs/memory.ts";
+import { createHttpClient } from "../../../content/distribution/testing/http-client.ts";
 import { createHttpServer, initialise } from "../../../index.ts";
 import { createRegistry } from "../../../registry.ts";
 

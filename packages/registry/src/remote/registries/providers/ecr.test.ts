@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import { repository, value } from "../../../meta/testing/meta-world.ts";
+import { repository, value } from "../../../base/meta/testing/meta-world.ts";
 import { openStandIn } from "../testing/stand-in.ts";
 
 test("an ECR endpoint at the API's address follows links to its own account only", async (context) => {

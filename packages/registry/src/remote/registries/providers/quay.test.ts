@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { computeDigest } from "@sampan/oci/model";
-import { repository, value } from "../../../meta/testing/meta-world.ts";
+import { repository, value } from "../../../base/meta/testing/meta-world.ts";
 import { guarded, openStandIn } from "../testing/stand-in.ts";
 
 for (const [type, rejections] of [

@@ -2,7 +2,7 @@
 
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { basic } from "../../../auth/testing/auth-world.ts";
+import { basic } from "../../../access/auth/testing/auth-world.ts";
 
 export interface OtherRegistry {
   readonly url: string;

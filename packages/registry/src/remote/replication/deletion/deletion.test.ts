@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { withSnapshot } from "../../../meta/snapshot.ts";
-import { deletePage, listValues } from "../../../meta/table-scans.ts";
-import { damageAndRepair } from "../../../meta/testing/repair.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { deletePage, listValues } from "../../../base/meta/table-scans.ts";
+import { damageAndRepair } from "../../../base/meta/testing/repair.ts";
 import { replicationPolicies } from "../policies/policies.store.ts";
 import {
   caughtUp,

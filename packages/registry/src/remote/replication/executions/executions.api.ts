@@ -1,10 +1,10 @@
 // Harbor's routes for replication executions, their tasks and the tasks' logs.
 
-import { failed } from "../../../management/failure.ts";
-import { comparatorOf } from "../../../management/filter.ts";
-import { pagedReply, pageOf, pageQuery } from "../../../management/paging.ts";
-import { reply, route } from "../../../management/route.ts";
-import { requestActor } from "../../../management/system-job.ts";
+import { failed } from "../../../access/api/failure.ts";
+import { comparatorOf } from "../../../access/api/filter.ts";
+import { pagedReply, pageOf, pageQuery } from "../../../access/api/paging.ts";
+import { reply, route } from "../../../access/api/route.ts";
+import { requestActor } from "../../../access/api/system-job.ts";
 import {
   arrayOf,
   replicationIdSchema as idSchema,
@@ -14,7 +14,7 @@ import {
   replicationTaskStatuses,
   replicationTriggerTypes,
   startReplicationSchema,
-} from "../../../schema/index.ts";
+} from "../../../base/schema/index.ts";
 import type { Replication } from "../replication.ts";
 import { apiExecution, apiTask, replicationFailed } from "../replies.api.ts";
 import type { ReplicationExecution, ReplicationTask } from "./execution.core.ts";

@@ -2,10 +2,10 @@
 // would send its artifacts to the other registry.
 
 import type { Reader } from "@sampan/kv/txn";
-import { compileFilters } from "../replication/policies/filters.core.ts";
-import { listPolicies } from "../replication/policies/policies.store.ts";
-import type { Label } from "./labels.store.ts";
-import { labelManifests } from "./tables.store.ts";
+import type { Label } from "../../../content/labels/labels.store.ts";
+import { labelManifests } from "../../../content/labels/tables.store.ts";
+import { compileFilters } from "./filters.core.ts";
+import { listPolicies } from "./policies.store.ts";
 
 /** A label on this many artifacts counts as being in every repository. */
 const artifactsMax = 1_000;

@@ -2,22 +2,22 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { err, ok, type Result } from "@sampan/env";
-import { parseProjectName } from "../../../core/project-name.ts";
-import { viaRoute } from "../../../management/audit-state.ts";
-import { failed } from "../../../management/failure.ts";
+import { viaRoute } from "../../../access/api/audit-state.ts";
+import { failed } from "../../../access/api/failure.ts";
 import {
   comparatorOf,
   containsIgnoringCase,
   type Filtered,
   matcherOf,
   parseFilter,
-} from "../../../management/filter.ts";
-import { pagedReply, pageOf, pageQuery } from "../../../management/paging.ts";
-import type { ApiReply, ApiRequest, Audit, Context } from "../../../management/route.ts";
-import { read, reply, route } from "../../../management/route.ts";
-import { requestActor } from "../../../management/system-job.ts";
-import { withWarnings } from "../../../management/unapplied.ts";
-import { ignoreUnreadable } from "../../../meta/record-bytes.ts";
+} from "../../../access/api/filter.ts";
+import { pagedReply, pageOf, pageQuery } from "../../../access/api/paging.ts";
+import type { ApiReply, ApiRequest, Audit, Context } from "../../../access/api/route.ts";
+import { read, reply, route } from "../../../access/api/route.ts";
+import { requestActor } from "../../../access/api/system-job.ts";
+import { withWarnings } from "../../../access/api/unapplied.ts";
+import { parseProjectName } from "../../../base/core/project-name.ts";
+import { ignoreUnreadable } from "../../../base/meta/record-bytes.ts";
 import {
   type ApiReplicationPolicy,
   type ApiReplicationPolicyRequest,
@@ -28,8 +28,8 @@ import {
   replicationPolicyRequestSchema,
   replicationPolicySchema,
   replicationStatusSchema,
-} from "../../../schema/index.ts";
-import { findProject } from "../../projects/projects.store.ts";
+} from "../../../base/schema/index.ts";
+import { findProject } from "../../../base/settings/projects/projects.store.ts";
 import { findRemoteRegistry } from "../../registries/remote-registries.store.ts";
 import type { Replication } from "../replication.ts";
 import { apiDryRun, apiPolicy, apiStatus, replicationFailed } from "../replies.api.ts";

@@ -1,13 +1,13 @@
 // Reads replication policies. policies.ts writes them, together with their triggers.
 
 import type { Reader } from "@sampan/kv/txn";
-import { cursors } from "../../../events/cursors.ts";
-import { deleteSchedule } from "../../../jobs/records.store.ts";
-import { u32 } from "../../../meta/key-formats.ts";
-import { decodeJson, encodeJson } from "../../../meta/record-bytes.ts";
-import { isSequenceNumber } from "../../../meta/settings.ts";
-import { type Repair, table } from "../../../meta/table.ts";
-import { type ListOptions, listValues } from "../../../meta/table-scans.ts";
+import { cursors } from "../../../base/events/cursors.ts";
+import { deleteSchedule } from "../../../base/jobs/records.store.ts";
+import { u32 } from "../../../base/meta/key-formats.ts";
+import { decodeJson, encodeJson } from "../../../base/meta/record-bytes.ts";
+import { isSequenceNumber } from "../../../base/meta/settings.ts";
+import { type Repair, table } from "../../../base/meta/table.ts";
+import { type ListOptions, listValues } from "../../../base/meta/table-scans.ts";
 import type { RegistryUse } from "../../registries/remote-registries.store.ts";
 import type { Policy } from "./policy.core.ts";
 

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { withSnapshot } from "../../../meta/snapshot.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
 import { by, openPeer, openSite, runPolicy, until } from "../testing/sites.ts";
 import { findFiltersProblem } from "./filter-problems.store.ts";
 import type { PolicyFilter } from "./policy.core.ts";

@@ -4,7 +4,7 @@
 export type Decoration = "matches" | "excludes";
 
 export type PolicyFilter =
-  /** A pattern (core/selector.ts) for the source repository. */
+  /** A pattern (base/core/selector.ts) for the source repository. */
   | { readonly type: "name"; readonly value: string }
   /** A pattern. An untagged artifact is matched as the empty tag. */
   | { readonly type: "tag"; readonly value: string; readonly decoration?: Decoration }

@@ -2,9 +2,12 @@
 // (docs/development/adr/0074-replicated-rules.md).
 
 import type { Signer } from "@sampan/trust/model";
-import { policySettingRows } from "../../../schema/project-settings.ts";
-import type { Visibility } from "../../../schema/project-visibility.ts";
-import { type CveAllowlist, emptyAllowlist } from "../../projects/allowlist.core.ts";
+import { policySettingRows } from "../../../base/schema/project-settings.ts";
+import type { Visibility } from "../../../base/schema/project-visibility.ts";
+import {
+  type CveAllowlist,
+  emptyAllowlist,
+} from "../../../base/settings/projects/allowlist.core.ts";
 
 export type Settings = Readonly<Record<string, string>>;
 

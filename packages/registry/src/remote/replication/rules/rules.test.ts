@@ -10,11 +10,11 @@ import {
 } from "@sampan/oci/model";
 import { buildImage, content } from "@sampan/oci/testing";
 import { buildCosignSignature, createTestKey, type TestKey } from "@sampan/trust/testing";
-import type { ProjectName } from "../../../core/project-name.ts";
-import { problemsOf as findingsOf } from "../../../management/testing/findings.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
-import { listValues } from "../../../meta/table-scans.ts";
-import { projectRecords } from "../../projects/tables.store.ts";
+import { problemsOf as findingsOf } from "../../../access/api/testing/findings.ts";
+import type { ProjectName } from "../../../base/core/project-name.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { listValues } from "../../../base/meta/table-scans.ts";
+import { projectRecords } from "../../../base/settings/projects/tables.store.ts";
 import type { PolicyFields } from "../policies/policy.core.ts";
 import { replicationRules } from "../replication.health.ts";
 import { caughtUp, openSite, runPolicy, type Site, until } from "../testing/sites.ts";

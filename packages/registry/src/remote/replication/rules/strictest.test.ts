@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import type { Signer } from "@sampan/trust/model";
-import { policySettingRows } from "../../../schema/project-settings.ts";
+import { policySettingRows } from "../../../base/schema/project-settings.ts";
 import { type Rules, type Settings, unknownSource } from "./rules.core.ts";
 import { strictest } from "./strictest.ts";
 

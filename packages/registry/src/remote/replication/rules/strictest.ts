@@ -1,12 +1,16 @@
 // Combines the rules of several projects into rules that allow no pull which one of them denies.
 
 import type { Signer } from "@sampan/trust/model";
-import { type ProjectSetting, policySettingRows } from "../../../schema/project-settings.ts";
-import { visibilities } from "../../../schema/project-visibility.ts";
-import { isEnforced } from "../../../schema/system-policy.ts";
-import { allowlistEnds, type CveAllowlist, emptyAllowlist } from "../../projects/allowlist.core.ts";
-import { formatOf } from "../../signing/signers.store.ts";
-import { rankOf } from "../../system-policy/minimums.ts";
+import { type ProjectSetting, policySettingRows } from "../../../base/schema/project-settings.ts";
+import { visibilities } from "../../../base/schema/project-visibility.ts";
+import { isEnforced } from "../../../base/schema/system-policy.ts";
+import { rankOf } from "../../../base/settings/policies/minimums.ts";
+import {
+  allowlistEnds,
+  type CveAllowlist,
+  emptyAllowlist,
+} from "../../../base/settings/projects/allowlist.core.ts";
+import { formatOf } from "../../../security/signing/signers.store.ts";
 import type { Rules, Settings } from "./rules.core.ts";
 
 type WithSettings = Pick<Rules, "metadata">;

@@ -2,16 +2,19 @@
 
 import { err, ok } from "@sampan/env";
 import type { Signer } from "@sampan/trust/model";
-import { compileLazily } from "../../../management/lazy-validators.ts";
+import { compileLazily } from "../../../access/api/lazy-validators.ts";
 import {
   type ApiProjectRules,
   initialPolicySettings,
   projectRulesSchema,
-} from "../../../schema/index.ts";
-import { apiAllowlist } from "../../projects/allowlist.api.ts";
-import { emptyAllowlist } from "../../projects/allowlist.core.ts";
-import { readSettings } from "../../projects/project-settings.api.ts";
-import { parseSignerRequest, signerRequestOf } from "../../signing/signers-request.api.ts";
+} from "../../../base/schema/index.ts";
+import { apiAllowlist } from "../../../base/settings/projects/allowlist.api.ts";
+import { emptyAllowlist } from "../../../base/settings/projects/allowlist.core.ts";
+import { readSettings } from "../../../base/settings/projects/project-settings.api.ts";
+import {
+  parseSignerRequest,
+  signerRequestOf,
+} from "../../../security/signing/signers-request.api.ts";
 import type { Wire } from "./sync.ts";
 
 const validate = compileLazily({ schema: projectRulesSchema, method: "GET", url: "" });

@@ -10,7 +10,7 @@ import {
 import { createPolicy } from "../policies/policies.ts";
 import { changeQueues } from "../workers/changes.store.ts";
 
-export { purgeEventsBefore } from "../../../events/purge.ts";
+export { purgeEventsBefore } from "../../../base/events/purge.ts";
 export type { Connect } from "../../registries/connection.ts";
 
 const by = { actor: "simulated", nowMs: 0 };

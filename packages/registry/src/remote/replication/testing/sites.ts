@@ -18,13 +18,13 @@ import {
   tagVersionHeader,
 } from "@sampan/oci/model";
 import type { TestModel } from "@sampan/oci/testing";
-import { createMemoryBlobs } from "../../../blobs/memory.ts";
+import { createMemoryBlobs } from "../../../base/blobs/memory.ts";
+import { outboxRows } from "../../../base/events/tables.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { createDistributionServices } from "../../../content/distribution/create.ts";
 import type { OpenLocalRepository } from "../../../content/repositories/local-repository.ts";
-import { createDistributionServices } from "../../../distribution/create.ts";
-import { outboxRows } from "../../../events/tables.ts";
-import { install } from "../../../features/system/installation.store.ts";
 import { createHttpServer, type HttpHandler } from "../../../index.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
+import { install } from "../../../operation/startup/installation.store.ts";
 import { createRegistry } from "../../../registry.ts";
 import type { PolicyFields } from "../policies/policy.core.ts";
 import { referenceOf } from "../transfer/item.core.ts";

@@ -5,9 +5,9 @@ import { type TestContext, test } from "node:test";
 import type { RepositoryName, Tag } from "@sampan/oci/model";
 import { computeDigest } from "@sampan/oci/model";
 import { tarArchive } from "@sampan/oci/testing";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { attachCopy } from "../../../content/lazy-pull/testing/attach-copy.ts";
 import { resolveLazyTag } from "../../../content/tags/lazy-tags.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
-import { attachCopy } from "../../lazy-pull/testing/attach-copy.ts";
 import {
   caughtUp,
   openPeer,

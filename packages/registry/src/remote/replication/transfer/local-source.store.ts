@@ -2,6 +2,9 @@
 
 import type { Reader, Snapshot } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
+import { readBatch } from "../../../base/meta/batch.ts";
+import { readable } from "../../../base/meta/record-bytes.ts";
+import { labelsOfArtifacts } from "../../../content/labels/artifact-labels.store.ts";
 import { isChild, listParents } from "../../../content/manifests/artifact-visibility.ts";
 import { manifestOutlines } from "../../../content/manifests/content-records.ts";
 import { copyOrigins } from "../../../content/manifests/lazy-copies.ts";
@@ -17,9 +20,6 @@ import { readModelFormats } from "../../../content/manifests/model-formats.ts";
 import { listRepositoryNames } from "../../../content/repositories/repositories.ts";
 import { readSeenPushes, readTagState } from "../../../content/tags/tag-versions.ts";
 import { listTagsOf } from "../../../content/tags/tags.ts";
-import { readBatch } from "../../../meta/batch.ts";
-import { readable } from "../../../meta/record-bytes.ts";
-import { labelsOfArtifacts } from "../../labels/artifact-labels.store.ts";
 import {
   destinationOf,
   type Filters,

@@ -1,6 +1,6 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { deletePage } from "../../../meta/table-scans.ts";
+import { deletePage } from "../../../base/meta/table-scans.ts";
 import { by, caughtUp, openPeer, openSite, runPolicy, type Site, until } from "../testing/sites.ts";
 import { policyOwners } from "./owners.store.ts";
 

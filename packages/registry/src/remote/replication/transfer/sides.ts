@@ -9,17 +9,17 @@ import {
   tagVersionAheadMsMax,
 } from "@sampan/oci/model";
 import type { CopyFailure, RemoteRepository } from "@sampan/oci/remote";
+import { type ProjectName, projectOf } from "../../../base/core/project-name.ts";
+import { type HoldReason, readReasonToWait } from "../../../base/meta/hold.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { sharedProject } from "../../../base/settings/projects/local-names.store.ts";
+import { findProject, type OnCreated } from "../../../base/settings/projects/projects.store.ts";
+import { readConfiguration } from "../../../base/settings/system/configuration.store.ts";
 import type { OpenLocalRepository } from "../../../content/repositories/local-repository.ts";
 import { lazyTagOf } from "../../../content/tags/lazy-tags.ts";
-import { type ProjectName, projectOf } from "../../../core/project-name.ts";
-import { type HoldReason, readReasonToWait } from "../../../meta/hold.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
-import { readConfiguration } from "../../configuration/configuration.store.ts";
-import { findProject, type OnCreated } from "../../projects/projects.store.ts";
 import { proxyNamesOf } from "../../proxy-cache/names.core.ts";
 import type { RegistryConnection } from "../../registries/client.ts";
 import type { Connect } from "../../registries/connection.ts";
-import { sharedProject } from "../../routing/local-names.store.ts";
 import { whyNameIsMirrored } from "../../routing/mirrored-names.store.ts";
 import { whyStopped } from "../policies/filter-problems.store.ts";
 import { compileFilters, type Filters, subjectOfTag } from "../policies/filters.core.ts";

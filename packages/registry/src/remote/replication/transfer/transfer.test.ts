@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { test } from "node:test";
 import type { RepositoryName } from "@sampan/oci/model";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import type { ApiJobQueue } from "../../../base/schema/index.ts";
 import { lastPushMs } from "../../../content/manifests/repeated-pushes.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
-import type { ApiJobQueue } from "../../../schema/index.ts";
 import {
   caughtUp,
   ended,

@@ -1,7 +1,7 @@
 // The unfinished uploads of each policy, so that a later attempt continues them.
 
-import { digest, repository } from "../../../meta/key-formats.ts";
-import { json, table } from "../../../meta/table.ts";
+import { digest, repository } from "../../../base/meta/key-formats.ts";
+import { json, table } from "../../../base/meta/table.ts";
 import { policyPart } from "../keys.store.ts";
 
 export const policyUploads = table({

@@ -3,16 +3,16 @@
 import type { Env } from "@sampan/env";
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import { copyChangeIn } from "../../../content/manifests/copy-events.ts";
-import { resolveLazyTag } from "../../../content/tags/lazy-tags.ts";
-import { listTagsOf } from "../../../content/tags/tags.ts";
-import { proxyCacheActor } from "../../../events/actor.ts";
+import { proxyCacheActor } from "../../../base/events/actor.ts";
 import {
   consumersOfTable,
   type EventConsumer,
   type EventConsumerGroup,
-} from "../../../events/consumer.ts";
-import type { LogEvent } from "../../../events/event.ts";
+} from "../../../base/events/consumer.ts";
+import type { LogEvent } from "../../../base/events/event.ts";
+import { copyChangeIn } from "../../../content/manifests/copy-events.ts";
+import { resolveLazyTag } from "../../../content/tags/lazy-tags.ts";
+import { listTagsOf } from "../../../content/tags/tags.ts";
 import { policyCopies } from "../deletion/copies.store.ts";
 import { forgetCopy } from "../deletion/copy-records.ts";
 import {

@@ -1,7 +1,7 @@
 // The record of the lease that makes one process the only writer of a policy (lease.ts).
 
-import type { LeaseSeen } from "../../../jobs/jobs.core.ts";
-import { json, table } from "../../../meta/table.ts";
+import type { LeaseSeen } from "../../../base/jobs/jobs.core.ts";
+import { json, table } from "../../../base/meta/table.ts";
 import { policyPart } from "../keys.store.ts";
 
 export interface LeaseRecord extends LeaseSeen {

@@ -1,13 +1,13 @@
 // The lease that makes one process the only writer of a policy, so that two processes do not write
-// a tag out of order. It follows the timing of job leases (jobs/jobs.core.ts).
+// a tag out of order. It follows the timing of job leases (base/jobs/jobs.core.ts).
 //
 // All writes of the holder go through the lease. Those that are waiting share one transaction, which
 // also renews the lease, so nothing commits after a takeover.
 
 import { type Env, errorMessage, type Timer } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
-import { giveUpMs, renewMs } from "../../../jobs/jobs.core.ts";
-import { isStoreFailure } from "../../../meta/outcome.ts";
+import { giveUpMs, renewMs } from "../../../base/jobs/jobs.core.ts";
+import { isStoreFailure } from "../../../base/meta/outcome.ts";
 import { type LeaseRecord, policyLeases } from "./lease.store.ts";
 
 interface LeaseDeps {

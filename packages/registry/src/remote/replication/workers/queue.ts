@@ -3,10 +3,10 @@
 
 import { ok, type Result } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
-import type { Actor } from "../../../events/actor.ts";
-import { isPaused } from "../../../jobs/queues.ts";
-import { type CommitFailure, runTransaction } from "../../../meta/outcome.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
+import type { Actor } from "../../../base/events/actor.ts";
+import { isPaused } from "../../../base/jobs/queues.ts";
+import { type CommitFailure, runTransaction } from "../../../base/meta/outcome.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
 import { listExecutions, putExecution } from "../executions/executions.store.ts";
 import { findPolicy, listPolicies, replicationJob } from "../policies/policies.store.ts";
 import { followsEvents } from "../policies/policy.core.ts";

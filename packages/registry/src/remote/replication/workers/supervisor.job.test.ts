@@ -3,15 +3,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ok } from "@sampan/env";
-import { giveUpMs, takeoverMs } from "../../../jobs/jobs.core.ts";
-import { runLoops } from "../../../meta/loop-runner.ts";
+import { giveUpMs, takeoverMs } from "../../../base/jobs/jobs.core.ts";
+import { runLoops } from "../../../base/meta/loop-runner.ts";
 import {
   type MetaWorld,
   pushImage,
   repository,
   testImage,
   withMeta,
-} from "../../../meta/testing/meta-world.ts";
+} from "../../../base/meta/testing/meta-world.ts";
 import type { RegistryConnection } from "../../registries/client.ts";
 import { RuleSync } from "../rules/sync.ts";
 import { wire } from "../rules/wire.api.ts";

@@ -3,12 +3,12 @@
 
 import { AssertionError, type Env, errorMessage, withAnySignal } from "@sampan/env";
 import { Wakeup } from "@sampan/env/async";
-import { takeoverMs } from "../../../jobs/jobs.core.ts";
-import { readHold, scopeKey } from "../../../meta/hold.ts";
-import { LeaseWatch } from "../../../meta/leases.ts";
-import { type Fail, loop } from "../../../meta/loop.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
-import { listValues } from "../../../meta/table-scans.ts";
+import { takeoverMs } from "../../../base/jobs/jobs.core.ts";
+import { readHold, scopeKey } from "../../../base/meta/hold.ts";
+import { LeaseWatch } from "../../../base/meta/leases.ts";
+import { type Fail, loop } from "../../../base/meta/loop.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { listValues } from "../../../base/meta/table-scans.ts";
 import { purgePolicy } from "../executions/history.ts";
 import type { PolicyContext } from "../executions/tasks.ts";
 import { findPolicy } from "../policies/policies.store.ts";

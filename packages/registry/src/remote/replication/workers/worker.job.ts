@@ -12,9 +12,9 @@ import {
   readHold,
   reasonToWait,
   scopeKey,
-} from "../../../meta/hold.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
-import { listValues, scanValues } from "../../../meta/table-scans.ts";
+} from "../../../base/meta/hold.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { listValues, scanValues } from "../../../base/meta/table-scans.ts";
 import { sweepCopies } from "../deletion/copy-records.ts";
 import { retryBatch, runBatch, runComparison } from "../executions/event-run.ts";
 import type { ReplicationExecution } from "../executions/execution.core.ts";

@@ -6,7 +6,7 @@ import { once } from "node:events";
 import { createServer, type IncomingHttpHeaders } from "node:http";
 import type { AddressInfo } from "node:net";
 import { mediaTypes } from "@sampan/oci/model";
-import { reportMediaTypes } from "../../../schema/index.ts";
+import { reportMediaTypes } from "../../../base/schema/index.ts";
 import type { AdapterScanRequest } from "../adapter-client.ts";
 
 export interface AdapterAnswer {

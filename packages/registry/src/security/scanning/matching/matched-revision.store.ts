@@ -2,8 +2,8 @@
 // record. A scan that stores an older summary meanwhile lowers it, so that no record is missed.
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
-import { single } from "../../../meta/key-formats.ts";
-import { json, table } from "../../../meta/table.ts";
+import { single } from "../../../base/meta/key-formats.ts";
+import { json, table } from "../../../base/meta/table.ts";
 import { readFeedRevision } from "../../advisories/advisories.store.ts";
 
 export interface MatchedRevision {

@@ -7,20 +7,20 @@
 import { type Env, errorCode, errorMessage, IoError, ok } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { ScanError } from "@sampan/scanner/model";
-import type { ScanResult } from "../../../content/assessments/scan-types.core.ts";
-import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
-import { type Loop, longRounds, loop } from "../../../meta/loop.ts";
-import { runTransaction } from "../../../meta/outcome.ts";
-import { snapshotPerRead, withSnapshot } from "../../../meta/snapshot.ts";
-import type { Row } from "../../../meta/table.ts";
-import { readChangedKeys, readFeedRevision } from "../../advisories/advisories.store.ts";
-import { gapsOfScan } from "../coverage/gaps.core.ts";
+import { type Loop, longRounds, loop } from "../../../base/meta/loop.ts";
+import { runTransaction } from "../../../base/meta/outcome.ts";
+import { snapshotPerRead, withSnapshot } from "../../../base/meta/snapshot.ts";
+import type { Row } from "../../../base/meta/table.ts";
 import {
   type LayerList,
   layerLists,
   type ScanRecord,
   scanRecords,
-} from "../records/scan-records.store.ts";
+} from "../../../content/assessments/scan-records.store.ts";
+import type { ScanResult } from "../../../content/assessments/scan-types.core.ts";
+import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
+import { readChangedKeys, readFeedRevision } from "../../advisories/advisories.store.ts";
+import { gapsOfScan } from "../coverage/gaps.core.ts";
 import { mergeIndexSummaries } from "../reports/index-summaries.ts";
 import { isInProgress, summarize } from "../scan.core.ts";
 import type { Reports } from "../scan-services.ts";

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { npmLayer } from "@sampan/scanner/testing";
-import { listExecutions } from "../../../jobs/executions.ts";
-import { featurePrefix } from "../../../meta/keys.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
-import { collect } from "../../../meta/testing/deletion-world.ts";
-import { entriesOf } from "../../../meta/testing/invariants.ts";
+import { listExecutions } from "../../../base/jobs/executions.ts";
+import { featurePrefix } from "../../../base/meta/keys.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { collect } from "../../../base/meta/testing/deletion-world.ts";
+import { entriesOf } from "../../../base/meta/testing/invariants.ts";
 import { imageScan } from "../scans/scan-queue.ts";
 import { artifacts, check, waitFor } from "../testing/scan-world.ts";
 import { sweepScans } from "./sweep.job.ts";

@@ -3,15 +3,20 @@
 
 import { ok } from "@sampan/env";
 import type { Entry, Key, Range, Store, Transaction } from "@sampan/kv/txn";
+import { listExecutions, sweepExecutions } from "../../../base/jobs/executions.ts";
+import { jobExecutions } from "../../../base/jobs/records.store.ts";
+import { type Loop, loop } from "../../../base/meta/loop.ts";
+import { runTransaction } from "../../../base/meta/outcome.ts";
+import { scanPages } from "../../../base/meta/scan-pages.ts";
+import { snapshotPerRead, withSnapshot } from "../../../base/meta/snapshot.ts";
+import {
+  deletedScans,
+  layerIndexes,
+  scanAllProgress,
+  scanRecords,
+} from "../../../content/assessments/scan-records.store.ts";
 import { blobRecords } from "../../../content/blobs/blob-records.ts";
-import { listExecutions, sweepExecutions } from "../../../jobs/executions.ts";
-import { jobExecutions } from "../../../jobs/records.store.ts";
-import { type Loop, loop } from "../../../meta/loop.ts";
-import { runTransaction } from "../../../meta/outcome.ts";
-import { scanPages } from "../../../meta/scan-pages.ts";
-import { snapshotPerRead, withSnapshot } from "../../../meta/snapshot.ts";
 import { vendorOf } from "../scans/scan-queue.ts";
-import { deletedScans, layerIndexes, scanAllProgress, scanRecords } from "./scan-records.store.ts";
 
 const intervalMs = 15 * 60_000;
 const pageKeys = 500;

@@ -1,9 +1,9 @@
 // Reads the platform of an image from its config.
 
 import type { Reader } from "@sampan/kv/txn";
+import type { ArtifactContent } from "../../../content/artifacts/artifact-content.store.ts";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
 import { findListedManifest } from "../../../content/manifests/manifests.ts";
-import type { ArtifactContent } from "../../artifacts/artifact-content.store.ts";
 import type { ImagePlatform } from "../scan-services.ts";
 
 /** The platform of an image with a larger config is unknown. */

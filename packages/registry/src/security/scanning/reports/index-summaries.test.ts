@@ -4,10 +4,10 @@ import { createNodeEnv } from "@sampan/env/node";
 import { openTestStore } from "@sampan/kv/client/testing";
 import { createMemoryEngine } from "@sampan/kv/engine/memory";
 import { computeDigest } from "@sampan/oci/model";
+import { app } from "../../../access/api/testing/content.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { scanRecords } from "../../../content/assessments/scan-records.store.ts";
 import type { ReportedFinding } from "../../../content/assessments/scan-types.core.ts";
-import { app } from "../../../management/testing/content.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
-import { scanRecords } from "../records/scan-records.store.ts";
 import { summarize } from "../scan.core.ts";
 import { mergeIndexSummaries } from "./index-summaries.ts";
 

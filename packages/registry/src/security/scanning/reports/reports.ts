@@ -4,16 +4,20 @@
 import type { Clock } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Reader } from "@sampan/kv/txn";
+import { cacheLimit } from "../../../base/meta/cache-limit.ts";
+import { inProject } from "../../../base/meta/keys.ts";
+import { readable } from "../../../base/meta/record-bytes.ts";
+import type { ArtifactContent } from "../../../content/artifacts/artifact-content.store.ts";
+import {
+  externalFindings,
+  layerLists,
+  scanRecords,
+} from "../../../content/assessments/scan-records.store.ts";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
-import { cacheLimit } from "../../../meta/cache-limit.ts";
-import { inProject } from "../../../meta/keys.ts";
-import { readable } from "../../../meta/record-bytes.ts";
 import { readFeedRevision } from "../../advisories/advisories.store.ts";
-import type { ArtifactContent } from "../../artifacts/artifact-content.store.ts";
 import { gapsOf, gapsOfScan, reasonsAt } from "../coverage/gaps.core.ts";
 import type { Inventories } from "../matching/inventories.ts";
 import type { Matcher } from "../matching/matcher.ts";
-import { externalFindings, layerLists, scanRecords } from "../records/scan-records.store.ts";
 import type { Report, Reports } from "../scan-services.ts";
 import { findRunnableImages } from "../scans/runnable-images.store.ts";
 import { readScans, scanOf, withTaskStatus } from "../scans/scan-status.ts";

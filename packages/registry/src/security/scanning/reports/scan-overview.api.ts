@@ -1,9 +1,9 @@
 // Renders scans as the `scan_overview` of artifacts.
 
 import type { Gap } from "@sampan/scanner/coverage";
+import type { ApiScanSummary } from "../../../base/schema/index.ts";
+import { isoTime } from "../../../base/schema/time.ts";
 import type { Scan } from "../../../content/assessments/scan-types.core.ts";
-import { isoTime } from "../../../management/time.ts";
-import type { ApiScanSummary } from "../../../schema/index.ts";
 import { gapsOf, reasonsAt } from "../coverage/gaps.core.ts";
 import { isInProgress, severityOf } from "../scan.core.ts";
 

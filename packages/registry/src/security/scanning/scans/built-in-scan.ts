@@ -3,15 +3,15 @@
 
 import type { Transaction } from "@sampan/kv/txn";
 import type { NeededEcosystems } from "@sampan/scanner/coverage";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { externalFindings, layerLists } from "../../../content/assessments/scan-records.store.ts";
 import type { ScannerInfo, ScanResult } from "../../../content/assessments/scan-types.core.ts";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
 import type { Advisories } from "../../advisories/advisories.job.ts";
 import { gapsOfScan } from "../coverage/gaps.core.ts";
 import { encodeKeyHashes } from "../matching/key-hashes.core.ts";
 import { registerSummary } from "../matching/matched-revision.store.ts";
 import type { RematchDeps } from "../matching/rematch.job.ts";
-import { externalFindings, layerLists } from "../records/scan-records.store.ts";
 import { summarize } from "../scan.core.ts";
 
 export interface BuiltInDeps extends RematchDeps {

@@ -1,11 +1,11 @@
 // The event that ends a vulnerability scan or the generation of an SBOM.
 
 import type { Transaction } from "@sampan/kv/txn";
+import { createOutbox } from "../../../base/events/outbox.ts";
 import type { ImageRecord as SbomRecord } from "../../../content/assessments/sbom-types.core.ts";
+import type { ImageRecord } from "../../../content/assessments/scan-records.store.ts";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
-import { createOutbox } from "../../../events/outbox.ts";
 import { gapsOf, reasonsAt } from "../coverage/gaps.core.ts";
-import type { ImageRecord } from "../records/scan-records.store.ts";
 import { severityOf } from "../scan.core.ts";
 
 /** Call it in the transaction that stores the record. It does nothing for an unfinished one. */

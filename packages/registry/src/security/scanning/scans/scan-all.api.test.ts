@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { npmLayer } from "@sampan/scanner/testing";
-import { codeOf } from "../../../management/testing/api-world.ts";
-import { pushContent } from "../../../management/testing/content.ts";
-import type { ApiScanAllStats } from "../../../schema/index.ts";
+import { codeOf } from "../../../access/api/testing/api-world.ts";
+import { pushContent } from "../../../access/api/testing/content.ts";
+import type { ApiScanAllStats } from "../../../base/schema/index.ts";
 import { check, type ScanWorld, waitFor } from "../testing/scan-world.ts";
 import { outstandingMax } from "./scan-all.job.ts";
 

@@ -1,22 +1,22 @@
 // Harbor's operations that start, schedule and stop a scan of all artifacts and report its progress.
 
-import { listExecutions, stopExecution } from "../../../jobs/executions.ts";
-import { isFinal } from "../../../jobs/jobs.core.ts";
-import { jobSchedules, type Trigger } from "../../../jobs/records.store.ts";
-import { removeSchedule, setSchedule } from "../../../jobs/schedules.ts";
-import { scheduleState } from "../../../management/audit-state.ts";
-import { commitFailed, failed } from "../../../management/failure.ts";
-import type { ApiReply, ApiRequest, Audit, Context } from "../../../management/route.ts";
-import { read, reply, route } from "../../../management/route.ts";
-import { requestActor } from "../../../management/system-job.ts";
-import { isoTime } from "../../../management/time.ts";
-import type { ApiScanAllStats, ApiScheduleRequest } from "../../../schema/index.ts";
+import { scheduleState } from "../../../access/api/audit-state.ts";
+import { commitFailed, failed } from "../../../access/api/failure.ts";
+import type { ApiReply, ApiRequest, Audit, Context } from "../../../access/api/route.ts";
+import { read, reply, route } from "../../../access/api/route.ts";
+import { requestActor } from "../../../access/api/system-job.ts";
+import { listExecutions, stopExecution } from "../../../base/jobs/executions.ts";
+import { isFinal } from "../../../base/jobs/jobs.core.ts";
+import { jobSchedules, type Trigger } from "../../../base/jobs/records.store.ts";
+import { removeSchedule, setSchedule } from "../../../base/jobs/schedules.ts";
+import type { ApiScanAllStats, ApiScheduleRequest } from "../../../base/schema/index.ts";
 import {
   apiBase,
   scanAllScheduleSchema,
   scanAllStatsSchema,
   scheduleRequestSchema,
-} from "../../../schema/index.ts";
+} from "../../../base/schema/index.ts";
+import { isoTime } from "../../../base/schema/time.ts";
 import {
   countScans,
   scanAll,

@@ -5,27 +5,31 @@
 
 import { err, IoError, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
-import type { ScanStatus } from "../../../content/assessments/scan-types.core.ts";
-import { isChild } from "../../../content/manifests/artifact-visibility.ts";
-import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
-import { manifestLinks } from "../../../content/manifests/manifest-records.ts";
-import { type ProjectName, projectOf } from "../../../core/project-name.ts";
-import { type Actor, emitJobEvent } from "../../../events/actor.ts";
-import { addExecution, lineUpForJobNumbers, listExecutions } from "../../../jobs/executions.ts";
-import type { JobKind } from "../../../jobs/job-kind.ts";
-import { isFinal, noTasks, type TaskCounts } from "../../../jobs/jobs.core.ts";
-import { type Execution, jobExecutions } from "../../../jobs/records.store.ts";
-import { keyAfter, under } from "../../../meta/keys.ts";
-import { type CommitFailure, runTransaction } from "../../../meta/outcome.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
-import { projectSetting } from "../../../schema/project-settings.ts";
-import { findProject } from "../../projects/projects.store.ts";
-import { readMinimums } from "../../system-policy/policy.store.ts";
+import { type ProjectName, projectOf } from "../../../base/core/project-name.ts";
+import { type Actor, emitJobEvent } from "../../../base/events/actor.ts";
+import {
+  addExecution,
+  lineUpForJobNumbers,
+  listExecutions,
+} from "../../../base/jobs/executions.ts";
+import type { JobKind } from "../../../base/jobs/job-kind.ts";
+import { isFinal, noTasks, type TaskCounts } from "../../../base/jobs/jobs.core.ts";
+import { type Execution, jobExecutions } from "../../../base/jobs/records.store.ts";
+import { keyAfter, under } from "../../../base/meta/keys.ts";
+import { type CommitFailure, runTransaction } from "../../../base/meta/outcome.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { projectSetting } from "../../../base/schema/project-settings.ts";
+import { readMinimums } from "../../../base/settings/policies/policy.store.ts";
+import { findProject } from "../../../base/settings/projects/projects.store.ts";
 import {
   type ImageRecord,
   type ScanAllProgress,
   scanAllProgress,
-} from "../records/scan-records.store.ts";
+} from "../../../content/assessments/scan-records.store.ts";
+import type { ScanStatus } from "../../../content/assessments/scan-types.core.ts";
+import { isChild } from "../../../content/manifests/artifact-visibility.ts";
+import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
+import { manifestLinks } from "../../../content/manifests/manifest-records.ts";
 import { type QueueDeps, queueScan, stopImages } from "./scan-queue.ts";
 import { isUnfinished, readCurrentRecords } from "./scan-status.ts";
 

@@ -5,15 +5,15 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
+import { projectOf } from "../../../base/core/project-name.ts";
+import type { EventConsumer } from "../../../base/events/consumer.ts";
+import type { LogEvent } from "../../../base/events/event.ts";
+import { isOnFor } from "../../../base/settings/policies/policy.store.ts";
+import { findProject } from "../../../base/settings/projects/projects.store.ts";
+import { type ImageRecord, scanRecords } from "../../../content/assessments/scan-records.store.ts";
 import { manifestOutlines } from "../../../content/manifests/content-records.ts";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
-import { projectOf } from "../../../core/project-name.ts";
-import type { EventConsumer } from "../../../events/consumer.ts";
-import type { LogEvent } from "../../../events/event.ts";
-import { findProject } from "../../projects/projects.store.ts";
-import { isOnFor } from "../../system-policy/policy.store.ts";
 import { indexesOf } from "../../vulnerability-policy/exemptions.ts";
-import { type ImageRecord, scanRecords } from "../records/scan-records.store.ts";
 import { queueFirstScans } from "./scan-all.job.ts";
 import { type QueueDeps, queueScan, summarizeIndex } from "./scan-queue.ts";
 import { isUnfinished } from "./scan-status.ts";

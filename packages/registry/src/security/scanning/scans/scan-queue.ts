@@ -6,20 +6,20 @@ import { type Env, err, errorMessage, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import { ScanError } from "@sampan/scanner/model";
+import { projectOf } from "../../../base/core/project-name.ts";
+import type { Actor } from "../../../base/events/actor.ts";
+import { addExecution, lineUpForJobNumbers, stopAll } from "../../../base/jobs/executions.ts";
+import { jobTasks, type Vendor } from "../../../base/jobs/records.store.ts";
+import { readLog } from "../../../base/jobs/runs.ts";
+import { runTransaction } from "../../../base/meta/outcome.ts";
+import type { ArtifactContent } from "../../../content/artifacts/artifact-content.store.ts";
+import { type ImageRecord, scanRecords } from "../../../content/assessments/scan-records.store.ts";
 import { isGenerated } from "../../../content/manifests/lazy-copies.ts";
 import {
   describedManifests,
   type ManifestOf,
   manifestLinks,
 } from "../../../content/manifests/manifest-records.ts";
-import { projectOf } from "../../../core/project-name.ts";
-import type { Actor } from "../../../events/actor.ts";
-import { addExecution, lineUpForJobNumbers, stopAll } from "../../../jobs/executions.ts";
-import { jobTasks, type Vendor } from "../../../jobs/records.store.ts";
-import { readLog } from "../../../jobs/runs.ts";
-import { runTransaction } from "../../../meta/outcome.ts";
-import type { ArtifactContent } from "../../artifacts/artifact-content.store.ts";
-import { type ImageRecord, scanRecords } from "../records/scan-records.store.ts";
 import type { ScanOutcome, ScanRefusal, ScanRequest, SelectScanner } from "../scan-services.ts";
 import { emitScanFinished } from "./finished-event.store.ts";
 import { findRunnableImages } from "./runnable-images.store.ts";

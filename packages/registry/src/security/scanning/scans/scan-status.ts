@@ -3,10 +3,14 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
+import { jobTasks } from "../../../base/jobs/records.store.ts";
+import {
+  type ImageRecord,
+  type ScanRecord,
+  scanRecords,
+} from "../../../content/assessments/scan-records.store.ts";
 import type { Scan } from "../../../content/assessments/scan-types.core.ts";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
-import { jobTasks } from "../../../jobs/records.store.ts";
-import { type ImageRecord, type ScanRecord, scanRecords } from "../records/scan-records.store.ts";
 import { aggregateScans } from "../reports/index-scan.core.ts";
 import { isInProgress } from "../scan.core.ts";
 

@@ -5,22 +5,22 @@
 import { errorMessage, IoError, ok } from "@sampan/env";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { ScanError } from "@sampan/scanner/model";
-import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
-import { statManifest } from "../../../content/manifests/manifests.ts";
-import { projectOf } from "../../../core/project-name.ts";
-import { type JobContext, type JobKind, JobPostponed } from "../../../jobs/job-kind.ts";
-import type { Attributes } from "../../../jobs/records.store.ts";
-import { runTransaction } from "../../../meta/outcome.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
-import { gapsOf, reasonsAt } from "../coverage/gaps.core.ts";
-import { matchedRevision } from "../matching/matched-revision.store.ts";
-import { encodeCompressed } from "../records/compressed.store.ts";
+import { projectOf } from "../../../base/core/project-name.ts";
+import { type JobContext, type JobKind, JobPostponed } from "../../../base/jobs/job-kind.ts";
+import type { Attributes } from "../../../base/jobs/records.store.ts";
+import { runTransaction } from "../../../base/meta/outcome.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { encodeCompressed } from "../../../content/assessments/compressed.store.ts";
 import {
   externalFindings,
   type ImageRecord,
   layerLists,
   scanRecords,
-} from "../records/scan-records.store.ts";
+} from "../../../content/assessments/scan-records.store.ts";
+import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
+import { statManifest } from "../../../content/manifests/manifests.ts";
+import { gapsOf, reasonsAt } from "../coverage/gaps.core.ts";
+import { matchedRevision } from "../matching/matched-revision.store.ts";
 import { findAncestors, mergeIndexSummaries } from "../reports/index-summaries.ts";
 import { isInProgress, summarize } from "../scan.core.ts";
 import { type BuiltInDeps, type Scanned, scanWithBuiltIn } from "./built-in-scan.ts";

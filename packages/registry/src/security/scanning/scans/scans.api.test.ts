@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { computeDigest, mediaTypes } from "@sampan/oci/model";
 import { debianLayer, dpkgStatus, filesLayer, npmLayer, osRelease } from "@sampan/scanner/testing";
-import { codeOf } from "../../../management/testing/api-world.ts";
-import { pushContent, pushJson } from "../../../management/testing/content.ts";
-import { reportMediaTypes } from "../../../schema/index.ts";
+import { codeOf } from "../../../access/api/testing/api-world.ts";
+import { pushContent, pushJson } from "../../../access/api/testing/content.ts";
+import { reportMediaTypes } from "../../../base/schema/index.ts";
 import { artifacts, check, hasEnded, waitFor } from "../testing/scan-world.ts";
 
 /** A release with no end of life, because these tests use the real clock. */

@@ -1,20 +1,20 @@
 // Harbor's operations that start and stop the scan of an artifact and return its log.
 
 import { err, ok, type Result } from "@sampan/env";
-import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
-import { authorize } from "../../../management/authorization.ts";
-import { commitFailed, failed } from "../../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context } from "../../../management/route.ts";
-import { projectIn, read, reply, route } from "../../../management/route.ts";
-import { requestActor } from "../../../management/system-job.ts";
-import { type ApiScanType, scanTypeSchema } from "../../../schema/index.ts";
-import type { ArtifactParams } from "../../artifacts/path-params.api.ts";
+import { authorize } from "../../../access/api/authorization.ts";
+import { commitFailed, failed } from "../../../access/api/failure.ts";
+import type { ApiReply, ApiRequest, Context } from "../../../access/api/route.ts";
+import { projectIn, read, reply, route } from "../../../access/api/route.ts";
+import { requestActor } from "../../../access/api/system-job.ts";
+import { type ApiScanType, scanTypeSchema } from "../../../base/schema/index.ts";
+import type { ArtifactParams } from "../../../content/artifacts/path-params.api.ts";
 import {
   artifactAt,
   artifactParams,
   artifactPath,
   repositoryIn,
-} from "../../artifacts/path-params.api.ts";
+} from "../../../content/artifacts/path-params.api.ts";
+import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
 import type { SbomScans, ScanOutcome, Scans } from "../scan-services.ts";
 import { readScanLog, stopScan } from "./scan-queue.ts";
 

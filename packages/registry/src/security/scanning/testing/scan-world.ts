@@ -15,22 +15,26 @@ import { createMemoryEngine } from "@sampan/kv/engine/memory";
 import type { Store } from "@sampan/kv/txn";
 import { mediaTypes } from "@sampan/oci/model";
 import { osvRecord, type TestAdvisory, writeFeed } from "@sampan/scanner/testing";
-import type { BlobStore } from "../../../blobs/blobs.ts";
-import { createMemoryBlobs } from "../../../blobs/memory.ts";
-import { readBlobBody } from "../../../blobs/whole-body.ts";
-import { createHttpServer, initialise } from "../../../index.ts";
-import { answerFaults } from "../../../management/testing/answer-faults.ts";
-import type { Answer, Given } from "../../../management/testing/api-world.ts";
+import { answerFaults } from "../../../access/api/testing/answer-faults.ts";
+import type { Answer, Given } from "../../../access/api/testing/api-world.ts";
 import {
   type Content,
   type Pushed,
   pushContent,
   pushJson,
-} from "../../../management/testing/content.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
-import { brokenInvariants } from "../../../meta/testing/invariants.ts";
+} from "../../../access/api/testing/content.ts";
+import type { BlobStore } from "../../../base/blobs/blobs.ts";
+import { createMemoryBlobs } from "../../../base/blobs/memory.ts";
+import { readBlobBody } from "../../../base/blobs/whole-body.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { brokenInvariants } from "../../../base/meta/testing/invariants.ts";
+import {
+  type ApiReport,
+  type ApiScanSummary,
+  reportMediaTypes,
+} from "../../../base/schema/index.ts";
+import { createHttpServer, initialise } from "../../../index.ts";
 import { createRegistry } from "../../../registry.ts";
-import { type ApiReport, type ApiScanSummary, reportMediaTypes } from "../../../schema/index.ts";
 import { startUpdate } from "../../advisories/schedule.core.ts";
 import { runUpdate } from "../../advisories/update.ts";
 import { changeUpdateState } from "../../advisories/update-state.store.ts";

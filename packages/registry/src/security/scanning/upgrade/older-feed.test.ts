@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { rm } from "node:fs/promises";
 import { debianLayer, filesLayer, npmLayer } from "@sampan/scanner/testing";
-import { json } from "../../../meta/table.ts";
+import { json } from "../../../base/meta/table.ts";
 import { advisoryHeads, affectedEntries, feedContents } from "../../advisories/tables.store.ts";
 import { check, type ScanWorld } from "../testing/scan-world.ts";
 

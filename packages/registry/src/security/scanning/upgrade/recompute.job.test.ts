@@ -3,15 +3,19 @@
 import assert from "node:assert/strict";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { npmLayer } from "@sampan/scanner/testing";
-import type { Pushed } from "../../../management/testing/content.ts";
-import { runRound } from "../../../meta/loop-runner.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
-import { createArtifactContent } from "../../artifacts/artifact-content.ts";
-import { changeConfiguration } from "../../configuration/configuration.store.ts";
+import type { Pushed } from "../../../access/api/testing/content.ts";
+import { runRound } from "../../../base/meta/loop-runner.ts";
+import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { changeConfiguration } from "../../../base/settings/system/configuration.store.ts";
+import { createArtifactContent } from "../../../content/artifacts/artifact-content.ts";
+import { encodeCompressed } from "../../../content/assessments/compressed.store.ts";
+import {
+  layerIndexes,
+  layerLists,
+  scanRecords,
+} from "../../../content/assessments/scan-records.store.ts";
 import { createInventories } from "../matching/inventories.ts";
 import { createMatcher } from "../matching/matcher.ts";
-import { encodeCompressed } from "../records/compressed.store.ts";
-import { layerIndexes, layerLists, scanRecords } from "../records/scan-records.store.ts";
 import { createReports } from "../reports/reports.ts";
 import { check, type ScanWorld, waitFor } from "../testing/scan-world.ts";
 import { recomputeLease } from "./lease.store.ts";

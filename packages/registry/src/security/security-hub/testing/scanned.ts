@@ -2,11 +2,11 @@
 
 import type { Store } from "@sampan/kv/txn";
 import type { Severity } from "@sampan/scanner/model";
+import { pushImage, repository, testImage } from "../../../base/meta/testing/meta-world.ts";
+import { encodeCompressed } from "../../../content/assessments/compressed.store.ts";
+import { externalFindings, scanRecords } from "../../../content/assessments/scan-records.store.ts";
 import type { ReportedFinding } from "../../../content/assessments/scan-types.core.ts";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
-import { pushImage, repository, testImage } from "../../../meta/testing/meta-world.ts";
-import { encodeCompressed } from "../../scanning/records/compressed.store.ts";
-import { externalFindings, scanRecords } from "../../scanning/records/scan-records.store.ts";
 import { summarize } from "../../scanning/scan.core.ts";
 
 export function finding(
