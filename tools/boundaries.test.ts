@@ -1,4 +1,4 @@
-// Checks every import against the rules in boundaries.ts and registry-layers.ts.
+// Checks every import against the rules in boundaries.ts and registry-areas.ts.
 
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
@@ -6,6 +6,7 @@ import { join } from "node:path";
 import test from "node:test";
 import { areaViolation, renderRules } from "./boundaries.ts";
 import { type EntryPoints, importsOf, resolveImport } from "./imports.ts";
+import { entryOf, orderViolation, registryAreas } from "./registry-areas.ts";
 import { isCore } from "./tidy.ts";
 import { readTree, root, treeFiles } from "./tree.ts";
 
@@ -42,10 +43,20 @@ function isTest(file: string): boolean {
   return file.endsWith(".test.ts") || file.includes("/testing/");
 }
 
+/** For each entry file of the registry's areas, the file that each of its named values comes from. */
+const origins = new Map(
+  registryAreas.map(entryOf).map((entry) => {
+    const named = importsOf(readTree(entry)).flatMap(({ specifier, values }) =>
+      values.map(({ alias }) => [alias, resolveImport(entry, specifier, entryPoints)] as const),
+    );
+    return [entry, new Map(named)];
+  }),
+);
+
 test("every import follows the import rules", () => {
   const broken: string[] = [];
   for (const file of sources) {
-    for (const { specifier, typesOnly, line } of importsOf(readTree(file))) {
+    for (const { specifier, typesOnly, line, values } of importsOf(readTree(file))) {
       const at = `${file}:${line}: `;
       const target = resolveImport(file, specifier, entryPoints);
       if (target === null) {
@@ -57,11 +68,53 @@ test("every import follows the import rules", () => {
       if (crosses && specifier.startsWith(".")) {
         broken.push(`${at}reaches into ${packageOf(target)} by path: import one of its exports`);
       }
-      const reason = isTest(file) ? null : areaViolation(file, target, typesOnly);
-      if (reason !== null) broken.push(at + reason);
+      if (isTest(file)) continue;
+      // Pure code may take only pure values from an entry file. Those without an origin are schemas.
+      const defining = values.flatMap(({ name }) => origins.get(target)?.get(name) ?? []);
+      const reasons = [
+        orderViolation(file, target),
+        ...(origins.has(target) ? defining : [target]).map((each) =>
+          areaViolation(file, each, typesOnly),
+        ),
+      ];
+      for (const reason of reasons) if (reason !== null) broken.push(at + reason);
     }
   }
   assert.deepEqual(broken, []);
+});
+
+test("the order of the registry's areas rejects the imports that it bans", () => {
+  const check = (from: string, to: string) =>
+    orderViolation(`packages/registry/src/${from}`, `packages/registry/src/${to}`) ?? "allowed";
+  assert.equal(check("remote/a/a.ts", "content/index.ts"), "allowed");
+  assert.equal(check("remote/a/a.ts", "remote/b/b.ts"), "allowed");
+  assert.equal(check("registry.ts", "operation/index.ts"), "allowed");
+  assert.equal(check("checks.ts", "base/core/rbac.ts"), "allowed");
+  assert.match(check("content/a/a.ts", "remote/index.ts"), /above it/);
+  assert.match(check("remote/a/a.ts", "content/b/b.ts"), /from content\/index.ts/);
+  assert.match(check("registry.ts", "content/b/b.ts"), /from content\/index.ts/);
+  assert.match(check("remote/a/a.ts", "remote/index.ts"), /the file itself/);
+  assert.match(check("operation/a.ts", "registry.ts"), /above all areas/);
+  assert.match(check("shared/a.ts", "base/index.ts"), /not an area/);
+});
+
+test("an area's entry file names no value that only its own area uses", () => {
+  const used = new Set(
+    sources
+      .filter((file) => file.startsWith("packages/registry/") && !isTest(file))
+      .flatMap((file) =>
+        importsOf(readTree(file)).flatMap(({ specifier, values }) =>
+          values.map(({ name }) => `${resolveImport(file, specifier, entryPoints)}: ${name}`),
+        ),
+      ),
+  );
+  const named = [...origins].flatMap(([entry, files]) =>
+    [...files.keys()].map((name) => `${entry}: ${name}`),
+  );
+  assert.deepEqual(
+    named.filter((each) => !used.has(each)),
+    [],
+  );
 });
 
 function packageOf(file: string): string {

@@ -392,7 +392,7 @@ export const areas: readonly Area[] = [
     values: [
       "packages/oci/src/model",
       "packages/scanner/src/model.ts",
-      "packages/registry/src/base/schema/project-settings.ts",
+      "packages/registry/src/base/schema",
       "packages/env/src/parse",
       "packages/env/src/backoff.ts",
       "packages/env/src/cache.ts",
@@ -530,11 +530,11 @@ export const areas: readonly Area[] = [
   { path: "tools", values: ["packages", "tools"], why: "a composition root" },
 ];
 
-/** A `.core.ts` file of the registry follows the rules of its `core` folder, wherever it is. */
+/** A `.core.ts` file of the registry follows the rules of `base/core`, wherever it is. */
 function pathForRules(file: string): string {
   return file.replace(
     /^(packages\/registry\/src)\/.*\/([^/]+\.core(?:\.test)?\.ts)$/,
-    "$1/core/$2",
+    "$1/base/core/$2",
   );
 }
 

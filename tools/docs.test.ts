@@ -37,7 +37,7 @@ function brokenLinks(tree: Tree, path: string): string[] {
 /**
  * A quoted path is a source file, or anything below a top-level folder, or a folder with a parent. It
  * may leave out leading folders and `src/`, as in `kv/core/get.ts`. Build output and
- * paths with a placeholder, such as `features/NAME/`, are not checked.
+ * paths with a placeholder, such as `content/NAME/`, are not checked.
  */
 function brokenPaths(tree: Tree, path: string): string[] {
   const quoted = [...withoutCodeBlocks(tree.get(path) ?? "").matchAll(/`([^`\n]+)`/g)];

@@ -6,6 +6,8 @@ export interface Import {
   readonly specifier: string;
   readonly typesOnly: boolean;
   readonly line: number;
+  /** The names in braces that are values, as the imported file exports them and as they are used. */
+  readonly values: readonly { readonly name: string; readonly alias: string }[];
 }
 
 const statement = /^\s*(import|export)\s+(type\s+)?(?:[^"';]*?\sfrom\s+)?"([^"]+)"/gm;
@@ -24,10 +26,22 @@ export function importsOf(text: string): Import[] {
       .filter((name) => name !== "");
     const allTypes = members?.every((name) => name.startsWith("type ")) ?? false;
     const typesOnly = match[2] !== undefined || allTypes;
-    found.push({ specifier, typesOnly, line: lineAt((match.index ?? 0) + match[0].search(/\S/)) });
+    const values = (typesOnly ? [] : (members ?? []))
+      .filter((member) => !member.startsWith("type "))
+      .map((member) => {
+        const [name = "", alias = name] = member.split(" as ");
+        return { name, alias };
+      });
+    const line = lineAt((match.index ?? 0) + match[0].search(/\S/));
+    found.push({ specifier, typesOnly, line, values });
   }
   for (const match of text.matchAll(dynamic)) {
-    found.push({ specifier: match[1] ?? "", typesOnly: false, line: lineAt(match.index ?? 0) });
+    found.push({
+      specifier: match[1] ?? "",
+      typesOnly: false,
+      line: lineAt(match.index ?? 0),
+      values: [],
+    });
   }
   return found;
 }

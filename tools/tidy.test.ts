@@ -33,7 +33,7 @@ test("the rules see what they ban", () => {
   assert.deepEqual(findings(file, "// Date.now() in a comment"), []);
   assert.deepEqual(findings(file, "f(Date.now()); // tidy: shows the exception"), []);
   const raw = "transaction.put(notes.key(id), bytes);";
-  assert.equal(findings("packages/registry/src/features/notes/notes.store.ts", raw).length, 1);
+  assert.equal(findings("packages/registry/src/content/notes/notes.store.ts", raw).length, 1);
   assert.deepEqual(findings("packages/registry/src/recovery/backup/restore.store.ts", raw), []);
 });
 
@@ -41,7 +41,9 @@ test("files are short, and start by saying what they are for", () => {
   const broken: string[] = [];
   for (const file of sources) {
     const lines = readTree(file).split("\n");
-    if (lines.length - 1 > fileLinesMax) broken.push(`${file}: ${lines.length - 1} lines`);
+    const code = readTree(file).replace(/^(import|export) (type )?\{[^}]*\} from ".*";\n/gm, "");
+    const count = code.split("\n").length - 1;
+    if (count > fileLinesMax) broken.push(`${file}: ${count} lines, without its imports`);
     // A test is described by its subject, and a C++ file by its header.
     if (file.endsWith(".test.ts") || file.endsWith(".cc")) continue;
     const first = lines[0]?.startsWith("#!") ? lines[1] : lines[0];

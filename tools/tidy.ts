@@ -11,7 +11,7 @@ const isCode = (file: string) => file.endsWith(".ts") && !file.endsWith(".test.t
 
 /** The registry's records and transactions. */
 const registryStorage =
-  /^packages\/registry\/src\/(?:(?:meta|content|events|public)\/|.*\.store\.ts$)/;
+  /\/(?:base\/(?:meta|events)|content\/(?:blobs|manifests|repositories|tags|uploads))\/|\.store\.ts$/;
 
 /** Code that also runs in the simulator, and so must get time and randomness from its Env. */
 export function runsSimulated(file: string): boolean {
@@ -22,7 +22,8 @@ export function runsSimulated(file: string): boolean {
   if (file === "packages/kv/src/rpc/client.ts") return false;
   // The PostgreSQL store talks to a real server.
   if (file.startsWith("packages/kv/src/postgres/")) return false;
-  return file.startsWith("packages/kv/") || registryStorage.test(file) || isCore(file);
+  if (file.startsWith("packages/registry/") && registryStorage.test(file)) return true;
+  return file.startsWith("packages/kv/") || isCore(file);
 }
 
 /** Code that gets time and randomness from its Env, whether or not it runs in the simulator. */
@@ -33,7 +34,7 @@ function takesEnv(file: string): boolean {
 
 /** Pure code: a `core` folder, or a file with the suffix `.core.ts`. */
 export function isCore(file: string): boolean {
-  return isCode(file) && (file.includes("/src/core/") || file.endsWith(".core.ts"));
+  return isCode(file) && (/\/src\/(?:base\/)?core\//.test(file) || file.endsWith(".core.ts"));
 }
 
 const everywhere = (file: string) => file.endsWith(".ts") && file !== "tools/tidy.ts";

@@ -20,7 +20,7 @@ test("the clients' types cover every file that declares routes", () => {
     (path) => path.endsWith(".api.ts") && /\b(route|systemJobRoutes)\(\{/.test(textOf(path)),
   );
   ok(declaring.length > 50);
-  const missing = declaring.filter((path) => !listed.includes(`"../${path}"`));
+  const missing = declaring.filter((path) => !listed.includes(`"./${path}"`));
   deepEqual(missing, ["delivery/charts/routes.api.ts"]);
 });
 

@@ -14,72 +14,85 @@ import type { BackupSource } from "@sampan/backup/source";
 import type { Env } from "@sampan/env";
 import { bindChecks } from "@sampan/env/health";
 import type { LongSnapshots, Store } from "@sampan/kv/txn";
-import type { Feature } from "./access/api/feature.ts";
-import { type Auth, createAuth } from "./access/auth/auth.ts";
-import { createAccessFeatures } from "./access/features.ts";
-import { createLazyRuleMatcher } from "./access/workload-identity/feature.ts";
-import type { BlobStore } from "./base/blobs/blobs.ts";
-import type { BlobCacheOptions } from "./base/blobs/cache/cache.ts";
-import { createEventConsumers } from "./base/events/consumer.ts";
-import { createSequencer } from "./base/events/sequencer.ts";
-import { createOriginOf } from "./base/http/origin.ts";
-import { RequestOutcomes } from "./base/http/outcomes.ts";
-import { pathOf } from "./base/http/target.ts";
-import { createJobWorker } from "./base/jobs/worker.ts";
-import { HoldWatch } from "./base/meta/hold-watch.ts";
-import { LoopRunner } from "./base/meta/loop-runner.ts";
-import type { ContentFeature } from "./content/content-feature.ts";
-import type { ListReclaimable } from "./content/damage/reclaimable.ts";
 import {
+  type Auth,
+  createAccessFeatures,
+  createAuth,
+  createLazyRuleMatcher,
+  type Feature,
+} from "./access/index.ts";
+import {
+  type BlobCacheOptions,
+  type BlobStore,
+  createEventConsumers,
+  createJobWorker,
+  createOriginOf,
+  createSequencer,
+  HoldWatch,
+  LoopRunner,
+  type MasterKeys,
+  pathOf,
+  RequestOutcomes,
+} from "./base/index.ts";
+import {
+  type ContentFeature,
+  type ConversionDeps,
+  createContentArea,
+  createDiskGuardFeature,
   createDistributionServices,
+  createPullPolicy,
+  createPullsFeature,
+  type Distribution,
   type DistributionServices,
-} from "./content/distribution/create.ts";
-import type { Distribution } from "./content/distribution/distribution.ts";
-import type { PieceLists } from "./content/distribution/piece-hashing.ts";
-import { createPullPolicy } from "./content/distribution/pull-policy.ts";
-import { listIdleUploads } from "./content/distribution/uploads/sweep.ts";
-import { createContentArea } from "./content/features.ts";
-import { type ConversionDeps, listUnusedCopies } from "./content/lazy-pull/feature.ts";
-import { createPullsFeature } from "./content/pulls/feature.ts";
-import type { OpenLocalRepository } from "./content/repositories/local-repository.ts";
-import { createDiskGuardFeature } from "./content/trash/feature.ts";
-import { createDeliveryFeatures } from "./delivery/features.ts";
-import type { PreheatSwarm } from "./delivery/preheat/feature.ts";
-import type { RetentionDeps } from "./delivery/retention/feature.ts";
-import type { WebhookOptions } from "./delivery/webhooks/feature.ts";
-import { createManagement, type Management } from "./operation/api-server.ts";
+  type ListReclaimable,
+  listIdleUploads,
+  listUnusedCopies,
+  type OpenLocalRepository,
+  type PieceLists,
+} from "./content/index.ts";
 import {
+  createDeliveryFeatures,
+  type PreheatSwarm,
+  type RetentionDeps,
+  type WebhookOptions,
+} from "./delivery/index.ts";
+import {
+  createHarborMetrics,
+  createManagement,
+  createMigrationLoop,
   createOperationFeatures,
+  createPortal,
+  type HealthOptions,
+  type Management,
   type OperationDeps,
   type OperationHost,
-} from "./operation/features.ts";
-import { createHarborMetrics } from "./operation/harbor-metrics/feature.ts";
-import { type HealthOptions, storeNotReady } from "./operation/health/feature.ts";
-import type { MasterKeys } from "./operation/keys/feature.ts";
-import { createPortal } from "./operation/portal.ts";
-import { createMigrationLoop } from "./operation/system/migrations.job.ts";
-import { createProjectFeatures } from "./projects/features.ts";
-import { createProjectWithDefaults } from "./projects/system-policy/defaults.ts";
-import { type BackupHost, createBackupFeature } from "./recovery/backup/feature.ts";
-import type { ReferenceClock } from "./recovery/clocks/feature.ts";
-import { createPurgeGate } from "./recovery/comparison/feature.ts";
-import { createRecoveryFeatures } from "./recovery/features.ts";
-import { openRecovery } from "./recovery/open.ts";
-import type { Renewable, Renewing } from "./recovery/renewal.ts";
-import { createRemoteArea } from "./remote/features.ts";
+  storeNotReady,
+} from "./operation/index.ts";
+import { createProjectFeatures, createProjectWithDefaults } from "./projects/index.ts";
 import {
+  type BackupHost,
+  createBackupFeature,
+  createPurgeGate,
+  createRecoveryFeatures,
+  openRecovery,
+  type ReferenceClock,
+  type Renewable,
+  type Renewing,
+} from "./recovery/index.ts";
+import {
+  type Connect,
+  createConnect,
+  createNameRouting,
   createProxyCacheFeature,
+  createRemoteArea,
   createUpstreamsFeature,
+  denyRepositoryName,
+  findExcludingPolicy,
   type ProxyCacheOptions,
-} from "./remote/proxy-cache/feature.ts";
-import { type Connect, createConnect } from "./remote/registries/connection.ts";
-import { findExcludingPolicy } from "./remote/replication/policies/excluding-policies.store.ts";
-import type { Replication } from "./remote/replication/replication.ts";
-import type { ReplicationDeps } from "./remote/replication/transfer/sides.ts";
-import { createNameRouting } from "./remote/routing/feature.ts";
-import { denyRepositoryName } from "./remote/routing/refusals.api.ts";
-import type { AdvisoryOptions } from "./security/advisories/advisories.job.ts";
-import { createSecurityArea, type SecurityArea } from "./security/features.ts";
+  type Replication,
+  type ReplicationDeps,
+} from "./remote/index.ts";
+import { type AdvisoryOptions, createSecurityArea, type SecurityArea } from "./security/index.ts";
 
 export interface RegistryDeps extends OperationHost, Pick<ConversionDeps, "convertLayer"> {
   readonly store: Store & Partial<LongSnapshots>;

@@ -1,6 +1,6 @@
 // What a feature can add to the handling of content.
 
-import type { Feature } from "../access/api/feature.ts";
+import type { Feature } from "../access/index.ts";
 import type { RepairSource } from "./damage/repair-source.ts";
 import type { PullCheck } from "./distribution/pull-check.ts";
 

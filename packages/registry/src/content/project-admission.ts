@@ -1,9 +1,7 @@
 // Whether a project takes new content. Every transaction that adds some reads these keys with its others.
 
 import type { Key } from "@sampan/kv/txn";
-import type { ProjectName } from "../base/core/project-name.ts";
-import type { Values } from "../base/meta/groups.ts";
-import { projectRecords } from "../base/settings/projects/tables.store.ts";
+import { type ProjectName, projectRecords, type Values } from "../base/index.ts";
 import { projectDeletions } from "./gc/tables.ts";
 
 /** The project does not exist, or soon will not. */

@@ -4,12 +4,23 @@
 
 import type { Range, Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import type { ProjectName } from "../base/core/project-name.ts";
-import { byManifest, digest, fields, oneOf, repository } from "../base/meta/key-formats.ts";
-import { under } from "../base/meta/keys.ts";
-import { RecordReader, RecordWriter } from "../base/meta/record-bytes.ts";
-import { live, type RecordState, readState, writeState } from "../base/meta/record-state.ts";
-import { empty, table } from "../base/meta/table.ts";
+import {
+  byManifest,
+  digest,
+  empty,
+  fields,
+  live,
+  oneOf,
+  type ProjectName,
+  RecordReader,
+  type RecordState,
+  RecordWriter,
+  readState,
+  repository,
+  table,
+  under,
+  writeState,
+} from "../base/index.ts";
 
 export interface BlobLinkRecord {
   readonly state: RecordState;

@@ -1,6 +1,6 @@
 // The records that go with a manifest. Their tables must be in this area, whichever area fills them.
 
-import { cleanupOf, tablesIn } from "../base/meta/table-list.ts";
+import { cleanupOf, tablesIn } from "../base/index.ts";
 import * as contentTableFiles from "./table-files.ts";
 
 export const contentTables = tablesIn(contentTableFiles);

@@ -1,7 +1,7 @@
 // The features of the delivery area.
 
 import type { Env } from "@sampan/env";
-import type { Feature } from "../access/api/feature.ts";
+import type { Feature } from "../access/index.ts";
 import type { ChartDeps } from "./charts/charts.api.ts";
 import { createChartsFeature } from "./charts/feature.ts";
 import { createPreheatFeature, type PreheatFeatureDeps } from "./preheat/feature.ts";

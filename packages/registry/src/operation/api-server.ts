@@ -5,41 +5,46 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { type Env, err, errorMessage, ok, type Result } from "@sampan/env";
 import { memoryBudget } from "@sampan/env/memory";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
-import { createAllowedMethods } from "../access/api/allowed-methods.ts";
-import { denyAnonymous } from "../access/api/anonymous-access.ts";
-import { authorize } from "../access/api/authorization.ts";
-import { headersFor, identifyCaller } from "../access/api/caller.ts";
-import { failed, withCode } from "../access/api/failure.ts";
-import { openApiRoute } from "../access/api/openapi.ts";
-import { normalizePaging } from "../access/api/paging.ts";
-import { parseBoolean } from "../access/api/query.ts";
-import { ResponseLimits } from "../access/api/response-limits.ts";
-import type {
-  Admitted,
-  AnyReply,
-  ApiReply,
-  ApiRequest,
-  Context,
-  Route,
-} from "../access/api/route.ts";
 import {
+  type Admitted,
+  type AnyReply,
+  type ApiReply,
+  type ApiRequest,
+  authorize,
+  type Context,
+  createAllowedMethods,
   createRouter,
+  denyAnonymous,
+  failed,
+  headersFor,
+  identifyCaller,
   isSearch,
+  normalizePaging,
+  openApiRoute,
+  parseBoolean,
+  ResponseLimits,
+  type Route,
   reserved,
   routeOptionsOf,
   routerOptions,
   sendReply,
-} from "../access/api/router.ts";
-import { noRepositories } from "../base/core/repository-limit.ts";
-import { noteUserOf } from "../base/http/access-log.ts";
-import { isCrossSite } from "../base/http/cross-site.ts";
-import { clientAddressOf } from "../base/http/forwarding.ts";
-import { createOriginOf } from "../base/http/origin.ts";
-import { messageIn, type RequestOutcomes, type Step } from "../base/http/outcomes.ts";
-import { pathOf } from "../base/http/target.ts";
-import { overloadMessage, type WriteAdmission } from "../base/http/write-admission.ts";
-import { apiBase } from "../base/schema/index.ts";
-import { decodeAgain } from "../content/artifacts/path-params.api.ts";
+  withCode,
+} from "../access/index.ts";
+import {
+  apiBase,
+  clientAddressOf,
+  createOriginOf,
+  isCrossSite,
+  messageIn,
+  noRepositories,
+  noteUserOf,
+  overloadMessage,
+  pathOf,
+  type RequestOutcomes,
+  type Step,
+  type WriteAdmission,
+} from "../base/index.ts";
+import { decodeAgain } from "../content/index.ts";
 import { withRecording } from "./audit/recording/recording.api.ts";
 import { salvageRecords } from "./damaged-records/salvage.api.ts";
 import { warnOfUnapplied } from "./system/unapplied.api.ts";

@@ -5,26 +5,29 @@ import type { ServerResponse } from "node:http";
 import type { Env, Timer } from "@sampan/env";
 import { RateLimiter } from "@sampan/env/async";
 import { memoryBudget } from "@sampan/env/memory";
-import { failed } from "../access/api/failure.ts";
-import { normalizePaging } from "../access/api/paging.ts";
-import { ResponseLimits } from "../access/api/response-limits.ts";
 import {
   type ApiRequest,
   type Context,
+  createRouter,
+  failed,
+  normalizePaging,
+  ResponseLimits,
   type Route,
   reply,
+  reserved,
   route,
+  routeOptionsOf,
+  sendReply,
   withDeps,
-} from "../access/api/route.ts";
-import { createRouter, reserved, routeOptionsOf, sendReply } from "../access/api/router.ts";
-import { noRepositories } from "../base/core/repository-limit.ts";
-import { pathOf } from "../base/http/target.ts";
+} from "../access/index.ts";
 import {
   type ApiHealthReport,
   apiBase,
   healthPath,
   healthReportSchema,
-} from "../base/schema/index.ts";
+  noRepositories,
+  pathOf,
+} from "../base/index.ts";
 import {
   absent,
   createInfrastructureFeature,

@@ -2,15 +2,16 @@
 
 import type { Env } from "@sampan/env";
 import { bindChecks, type HealthCheck } from "@sampan/env/health";
-import type { Feature } from "../access/api/feature.ts";
-import type { SwarmKeys } from "../access/keys/swarm-keys.ts";
-import { eventLogStuck } from "../base/events/events.health.ts";
-import type { RequestOutcomes } from "../base/http/outcomes.ts";
-import { registryIsCopy } from "../base/meta/hold.health.ts";
-import type { LoopRunner } from "../base/meta/loop-runner.ts";
-import { createLoopChecks } from "../base/meta/loops.health.ts";
-import type { ContentFeature } from "../content/content-feature.ts";
-import { hasHealthWebhook } from "../delivery/webhooks/feature.ts";
+import type { Feature, SwarmKeys } from "../access/index.ts";
+import {
+  createLoopChecks,
+  eventLogStuck,
+  type LoopRunner,
+  type RequestOutcomes,
+  registryIsCopy,
+} from "../base/index.ts";
+import type { ContentFeature } from "../content/index.ts";
+import { hasHealthWebhook } from "../delivery/index.ts";
 import { createAuditFeature } from "./audit/feature.ts";
 import { createConfigurationFeature } from "./configuration/feature.ts";
 import { createHealthFeature, type DiagnosisDeps, type HealthOptions } from "./health/feature.ts";

@@ -5,7 +5,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { extname, join } from "node:path";
 import { type Env, errorMessage } from "@sampan/env";
 import { absentAsNull } from "@sampan/env/files";
-import { pathOf } from "../base/http/target.ts";
+import { pathOf } from "../base/index.ts";
 
 export type PortalHandler = (request: IncomingMessage, response: ServerResponse) => void;
 

@@ -1,14 +1,13 @@
 // All tables of the registry.
 
-import * as accessTableFiles from "../access/table-files.ts";
-import { type AnyTable, tablesIn } from "../base/meta/table-list.ts";
-import * as baseTableFiles from "../base/table-files.ts";
-import * as contentTableFiles from "../content/table-files.ts";
-import * as deliveryTableFiles from "../delivery/table-files.ts";
-import * as projectsTableFiles from "../projects/table-files.ts";
-import * as recoveryTableFiles from "../recovery/table-files.ts";
-import * as remoteTableFiles from "../remote/table-files.ts";
-import * as securityTableFiles from "../security/table-files.ts";
+import { accessTableFiles } from "../access/index.ts";
+import { type AnyTable, baseTableFiles, tablesIn } from "../base/index.ts";
+import { contentTableFiles } from "../content/index.ts";
+import { deliveryTableFiles } from "../delivery/index.ts";
+import { projectsTableFiles } from "../projects/index.ts";
+import { recoveryTableFiles } from "../recovery/index.ts";
+import { remoteTableFiles } from "../remote/index.ts";
+import { securityTableFiles } from "../security/index.ts";
 import * as operationTableFiles from "./table-files.ts";
 
 export const tableFiles = [

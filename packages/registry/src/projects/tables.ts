@@ -1,12 +1,11 @@
 // The records that go with a project. Their tables may be in this area or in any below it.
 
-import * as accessTableFiles from "../access/table-files.ts";
-import { cleanupOf, tablesIn } from "../base/meta/table-list.ts";
-import * as baseTableFiles from "../base/table-files.ts";
-import * as contentTableFiles from "../content/table-files.ts";
-import * as deliveryTableFiles from "../delivery/table-files.ts";
-import * as remoteTableFiles from "../remote/table-files.ts";
-import * as securityTableFiles from "../security/table-files.ts";
+import { accessTableFiles } from "../access/index.ts";
+import { baseTableFiles, cleanupOf, tablesIn } from "../base/index.ts";
+import { contentTableFiles } from "../content/index.ts";
+import { deliveryTableFiles } from "../delivery/index.ts";
+import { remoteTableFiles } from "../remote/index.ts";
+import { securityTableFiles } from "../security/index.ts";
 import * as projectsTableFiles from "./table-files.ts";
 
 export const projectTables = tablesIn(

@@ -2,8 +2,8 @@
 
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { Feature } from "../access/api/feature.ts";
-import type { BlobStore } from "../base/blobs/blobs.ts";
+import type { Feature } from "../access/index.ts";
+import type { BlobStore } from "../base/index.ts";
 import { createClocksFeature } from "./clocks/feature.ts";
 import { createComparisonFeature } from "./comparison/feature.ts";
 import { createCopiesFeature } from "./copies/feature.ts";

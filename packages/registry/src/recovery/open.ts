@@ -4,9 +4,7 @@
 import type { Env } from "@sampan/env";
 import { bindChecks, type HealthCheck } from "@sampan/env/health";
 import type { LongSnapshots, Store } from "@sampan/kv/txn";
-import type { BlobStore } from "../base/blobs/blobs.ts";
-import type { LoopRunner } from "../base/meta/loop-runner.ts";
-import type { MasterKeys } from "../base/meta/master-keys.ts";
+import type { BlobStore, LoopRunner, MasterKeys } from "../base/index.ts";
 import type { ReferenceClock } from "./clocks/reference.ts";
 import { watchClocks } from "./clocks/watch.ts";
 import { unstableStore } from "./lost-commits/lost-commits.health.ts";

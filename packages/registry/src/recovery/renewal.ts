@@ -1,4 +1,4 @@
-// Replaces the registry's instance in this process when the store's epoch changes (base/meta/epoch.ts). Caches,
+// Replaces the registry's instance in this process when the store's epoch changes (meta/epoch.ts). Caches,
 // cursors and leases may describe commits that are lost, and a new instance has none of them.
 //
 // The old instance finishes its requests, as another registry on the same store would. Its loops end
@@ -7,8 +7,7 @@
 import { setMaxListeners } from "node:events";
 import { type Env, errorMessage, IoError } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { HttpHandler } from "../base/http/server.ts";
-import { type Epochs, epochsOf } from "../base/meta/epoch.ts";
+import { type Epochs, epochsOf, type HttpHandler } from "../base/index.ts";
 
 export interface Renewable extends HttpHandler {
   /** Resolves when the registry can handle requests. */

@@ -2,8 +2,7 @@
 
 import { IoError, ok } from "@sampan/env";
 import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
-import { runTransaction } from "../base/meta/outcome.ts";
-import { oneSnapshot, type Read, snapshotPerRead } from "../base/meta/snapshot.ts";
+import { oneSnapshot, type Read, runTransaction, snapshotPerRead } from "../base/index.ts";
 
 export interface Target {
   readonly isDryRun: boolean;

@@ -1,7 +1,7 @@
 // The features of the remote area, except the proxy caches, which /v2/ itself needs.
 
 import type { Env } from "@sampan/env";
-import type { ContentFeature } from "../content/content-feature.ts";
+import type { ContentFeature } from "../content/index.ts";
 import { findProxyProjectUse } from "./proxy-cache/upstream-links.store.ts";
 import { createRegistriesFeature } from "./registries/feature.ts";
 import { createReplicationFeature } from "./replication/feature.ts";

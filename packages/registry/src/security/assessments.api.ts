@@ -1,6 +1,6 @@
 // Adds the scan overview, the signatures and the SBOM overview to the artifacts of the management API.
 
-import type { ReadAssessments } from "../content/artifacts/artifact.api.ts";
+import type { ReadAssessments } from "../content/index.ts";
 import { sbomOverviews } from "./sbom/sbom-overview.api.ts";
 import { apiScanSummary } from "./scanning/reports/scan-overview.api.ts";
 import { readScans } from "./scanning/scans/scan-status.ts";

@@ -2,10 +2,8 @@
 
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { BlobStore } from "../base/blobs/blobs.ts";
-import type { ReadAssessments } from "../content/artifacts/artifact.api.ts";
-import type { ContentFeature } from "../content/content-feature.ts";
-import type { PullCheck } from "../content/distribution/pull-check.ts";
+import type { BlobStore } from "../base/index.ts";
+import type { ContentFeature, PullCheck, ReadAssessments } from "../content/index.ts";
 import type { AdvisoryOptions } from "./advisories/advisories.job.ts";
 import { createAdvisoriesFeature } from "./advisories/feature.ts";
 import { createAssessmentReader } from "./assessments.api.ts";

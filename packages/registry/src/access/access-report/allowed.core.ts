@@ -1,17 +1,17 @@
 // Lists what a subject may do by putting each permission to the functions that authorize requests.
 // The report has no rules of its own.
 
-import type { ProjectName } from "../../base/core/project-name.ts";
 import {
+  type ApiAccessRow,
   type AskedProject,
   mayUseRepository,
+  type ProjectName,
   permissionsOfRole,
+  projectCatalogue,
   repositoriesFor,
   repositoryActions,
   type Subject,
-} from "../../base/core/rbac.ts";
-import { projectCatalogue } from "../../base/core/robot-permissions.ts";
-import type { ApiAccessRow } from "../../base/schema/index.ts";
+} from "../../base/index.ts";
 
 export type Allowed = Pick<ApiAccessRow, "project" | "actions" | "permissions" | "repositories">;
 

@@ -2,10 +2,7 @@
 // a record's key, so adding or deleting an account between two pages hides no other account.
 
 import type { Range } from "@sampan/kv/txn";
-import { readable } from "../../base/meta/record-bytes.ts";
-import type { Table } from "../../base/meta/table.ts";
-import type { ApiAccessRow } from "../../base/schema/index.ts";
-import { projectRecords } from "../../base/settings/projects/tables.store.ts";
+import { type ApiAccessRow, projectRecords, readable, type Table } from "../../base/index.ts";
 import { robotRecords } from "../robots/tables.store.ts";
 import { userRecords } from "../users/tables.store.ts";
 import {

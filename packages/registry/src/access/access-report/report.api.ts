@@ -1,7 +1,7 @@
 // The route of the access report. A page may be short or empty; only a missing Link ends the report.
 
 import type { XStatic } from "typebox/schema";
-import { type ApiAccessRow, accessRowSchema, arrayOf } from "../../base/schema/index.ts";
+import { type ApiAccessRow, accessRowSchema, arrayOf } from "../../base/index.ts";
 import { findAsked } from "../api/authorization.ts";
 import { failed } from "../api/failure.ts";
 import type { ApiRequest, Context, ListReply } from "../api/route.ts";

@@ -2,12 +2,16 @@
 // request gets, and evaluate one grant at a time, so that each row names its source.
 
 import type { Reader } from "@sampan/kv/txn";
-import type { RoleGrant, Subject } from "../../base/core/rbac.ts";
-import { ignoreUnreadable } from "../../base/meta/record-bytes.ts";
-import type { ApiAccessRow } from "../../base/schema/index.ts";
-import { isoTime } from "../../base/schema/time.ts";
-import { findProjectNames, type Project } from "../../base/settings/projects/projects.store.ts";
-import type { Configuration } from "../../base/settings/system/configuration.core.ts";
+import {
+  type ApiAccessRow,
+  type Configuration,
+  findProjectNames,
+  ignoreUnreadable,
+  isoTime,
+  type Project,
+  type RoleGrant,
+  type Subject,
+} from "../../base/index.ts";
 import { type ActiveProvider, isFrom } from "../auth/external/external-logins.ts";
 import type { Identity } from "../auth/identity.ts";
 import { subjectIn } from "../auth/permissions/permissions.ts";

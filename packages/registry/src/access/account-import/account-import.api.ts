@@ -2,13 +2,14 @@
 // an administrator with a lasting credential may call them.
 
 import { err, ok, type Result } from "@sampan/env";
-import type { ApiImportedAccount, ApiUserImport } from "../../base/schema/index.ts";
 import {
+  type ApiImportedAccount,
+  type ApiUserImport,
   importedAccountSchema,
+  issuerName,
   robotImportSchema,
   userImportSchema,
-} from "../../base/schema/index.ts";
-import { issuerName } from "../../base/settings/values/issuer-url.core.ts";
+} from "../../base/index.ts";
 import { denyIfExpiring } from "../api/delegation.ts";
 import { commitFailed, failed } from "../api/failure.ts";
 import type { ApiReply, ApiRequest, Context } from "../api/route.ts";

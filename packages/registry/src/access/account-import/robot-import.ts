@@ -3,9 +3,13 @@
 import { isDeepStrictEqual } from "node:util";
 import { err, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { secretFingerprint } from "../../base/meta/secret-fingerprint.ts";
-import type { ApiImportedAccount, ApiRobotImport } from "../../base/schema/index.ts";
+import {
+  type ApiImportedAccount,
+  type ApiRobotImport,
+  type CommitFailure,
+  runTransaction,
+  secretFingerprint,
+} from "../../base/index.ts";
 import { findRobotAs } from "../auth/robots/robot-login.ts";
 import { updateRobot } from "../robots/robots.store.ts";
 import { merge } from "./merge.core.ts";

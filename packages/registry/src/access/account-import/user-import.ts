@@ -5,10 +5,15 @@
 import { isDeepStrictEqual } from "node:util";
 import { type Env, err, ok, type Result } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
-import { createOutbox } from "../../base/events/outbox.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { originalFingerprint, secretFingerprint } from "../../base/meta/secret-fingerprint.ts";
-import type { ApiImportedAccount, ApiUserImport } from "../../base/schema/index.ts";
+import {
+  type ApiImportedAccount,
+  type ApiUserImport,
+  type CommitFailure,
+  createOutbox,
+  originalFingerprint,
+  runTransaction,
+  secretFingerprint,
+} from "../../base/index.ts";
 import type { Auth } from "../auth/auth.ts";
 import { hashMadeSecret, isMadeByHarbor } from "../auth/robots/robot-secrets.ts";
 import { openSecret, sealSecret } from "../keys/sealed-secrets.ts";

@@ -3,7 +3,7 @@
 import { assert } from "@sampan/env";
 import { isObject, tryParseJsonObject } from "@sampan/env/parse";
 import type { Reader, Snapshot, Store } from "@sampan/kv/txn";
-import { allRepositories } from "../../base/core/repository-limit.ts";
+import { allRepositories } from "../../base/index.ts";
 import type { ReadState } from "./route.ts";
 
 /** A change to an item after this page is logged without values. */

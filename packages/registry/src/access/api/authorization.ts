@@ -4,13 +4,14 @@
 import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
-import { parseProjectName } from "../../base/core/project-name.ts";
-import { mayInSystem, repositoriesFor } from "../../base/core/rbac.ts";
 import {
   findProject,
   findProjectById,
+  mayInSystem,
   type Project,
-} from "../../base/settings/projects/projects.store.ts";
+  parseProjectName,
+  repositoriesFor,
+} from "../../base/index.ts";
 import type { Identity } from "../auth/auth.ts";
 import { subjectIn } from "../auth/permissions/permissions.ts";
 import type { ReachableProject } from "../auth/permissions/visible-projects.ts";

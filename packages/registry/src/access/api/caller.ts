@@ -3,8 +3,7 @@
 import { err, ok, type Result } from "@sampan/env";
 import { isOllamaSignature } from "@sampan/oci/model";
 import type { FastifyRequest } from "fastify";
-import { noteUserOf } from "../../base/http/access-log.ts";
-import { clientAddressOf } from "../../base/http/forwarding.ts";
+import { clientAddressOf, noteUserOf } from "../../base/index.ts";
 import type { Identity } from "../auth/auth.ts";
 import { formChallenge } from "../auth/challenge.ts";
 import { actorOf, onlyRepositoryOf } from "../auth/identity.ts";

@@ -4,11 +4,14 @@
 // No caller gives a member more than it has; robot-grants.api.ts checks the same for robots.
 
 import type { Reader } from "@sampan/kv/txn";
-import type { AskedProject, RoleGrant } from "../../base/core/rbac.ts";
-import { missingForRole } from "../../base/core/robot-permissions.ts";
-import { ignoreUnreadable } from "../../base/meta/record-bytes.ts";
-import { isoTime } from "../../base/schema/time.ts";
-import { findProjects } from "../../base/settings/projects/projects.store.ts";
+import {
+  type AskedProject,
+  findProjects,
+  ignoreUnreadable,
+  isoTime,
+  missingForRole,
+  type RoleGrant,
+} from "../../base/index.ts";
 import { actorOf, type Identity } from "../auth/auth.ts";
 import { usesOidcToken } from "../auth/identity.ts";
 import { isAdmin, subjectIn } from "../auth/permissions/permissions.ts";

@@ -1,8 +1,12 @@
 // Maps management API failures to the statuses, codes and bodies that Harbor's clients expect.
 
 import type { Tag } from "@sampan/oci/model";
-import type { CommitFailure } from "../../base/meta/outcome.ts";
-import { type ApiErrors, type ErrorCode, errorCodeHeader } from "../../base/schema/index.ts";
+import {
+  type ApiErrors,
+  type CommitFailure,
+  type ErrorCode,
+  errorCodeHeader,
+} from "../../base/index.ts";
 import type { AuthFailure } from "../auth/auth.ts";
 import { basicChallenge } from "../auth/challenge.ts";
 import type { ApiReply } from "./route.ts";

@@ -1,9 +1,7 @@
 // What a feature gives to the registry. Its feature.ts returns this, and registry.ts runs it.
 
 import type { HealthCheck } from "@sampan/env/health";
-import type { EventConsumer, EventConsumerGroup } from "../../base/events/consumer.ts";
-import type { JobKind } from "../../base/jobs/job-kind.ts";
-import type { Loop } from "../../base/meta/loop.ts";
+import type { EventConsumer, EventConsumerGroup, JobKind, Loop } from "../../base/index.ts";
 import type { LoginProvider } from "../auth/external/login-provider.ts";
 import type { Route } from "./route.ts";
 

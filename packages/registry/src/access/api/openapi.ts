@@ -1,7 +1,7 @@
 // Generates the OpenAPI document from the route table, so that the two cannot diverge. It uses
 // version 3.1, whose schemas are plain JSON Schema like those of the routes.
 
-import { apiBase, errorsSchema } from "../../base/schema/index.ts";
+import { apiBase, errorsSchema } from "../../base/index.ts";
 import { type Access, type Route, reply, route } from "./route.ts";
 
 /** The route that serves the document. `routes` returns all routes, including this one. */

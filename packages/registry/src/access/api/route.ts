@@ -6,14 +6,19 @@ import type { Readable } from "node:stream";
 import { assert, type Env } from "@sampan/env";
 import type { Reader, Snapshot, Store } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
-import type { ProjectPermission, SystemPermission } from "../../base/core/permission.ts";
-import type { RepositoryFilter } from "../../base/core/repository-limit.ts";
-import type { NoteUser } from "../../base/http/access-log.ts";
-import type { OriginOf } from "../../base/http/origin.ts";
-import type { JobWorker } from "../../base/jobs/worker.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import type { ApiErrors, AuditResourceType, Sent } from "../../base/schema/index.ts";
-import type { Project } from "../../base/settings/projects/projects.store.ts";
+import {
+  type ApiErrors,
+  type AuditResourceType,
+  type JobWorker,
+  type NoteUser,
+  type OriginOf,
+  type Project,
+  type ProjectPermission,
+  type RepositoryFilter,
+  type Sent,
+  type SystemPermission,
+  withSnapshot,
+} from "../../base/index.ts";
 import type { Auth, Identity } from "../auth/auth.ts";
 import { actorOf } from "../auth/identity.ts";
 import type { ReachableProject } from "../auth/permissions/visible-projects.ts";

@@ -4,31 +4,30 @@
 import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
-import type { Actor } from "../../base/events/actor.ts";
 import {
-  listExecutions,
-  listTasks,
-  startExecution,
-  stopExecution,
-} from "../../base/jobs/executions.ts";
-import { queueStatus } from "../../base/jobs/queues.ts";
-import {
+  type Actor,
+  type ApiJobExecution,
+  type ApiScheduleRequest,
   type Attributes,
+  arrayOf,
   type Execution,
+  isoTime,
+  jobExecutionSchema,
   jobExecutions,
   jobSchedules,
+  listExecutions,
+  listTasks,
+  queueStatus,
+  readLog,
+  removeSchedule,
   type Schedule,
-} from "../../base/jobs/records.store.ts";
-import { readLog } from "../../base/jobs/runs.ts";
-import { removeSchedule, setSchedule } from "../../base/jobs/schedules.ts";
-import type { ApiJobExecution, ApiScheduleRequest } from "../../base/schema/index.ts";
-import {
-  arrayOf,
-  jobExecutionSchema,
   scheduleRequestSchema,
   scheduleTypes,
-} from "../../base/schema/index.ts";
-import { isoTime, timeOrZero } from "../../base/schema/time.ts";
+  setSchedule,
+  startExecution,
+  stopExecution,
+  timeOrZero,
+} from "../../base/index.ts";
 import { actorOf, type Identity } from "../auth/auth.ts";
 import { scheduleState } from "./audit-state.ts";
 import { commitFailed, failed } from "./failure.ts";

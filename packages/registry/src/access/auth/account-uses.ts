@@ -4,9 +4,7 @@
 import { type Env, errorMessage, IoError, ok } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import { type Store, StoreError } from "@sampan/kv/txn";
-import { type Loop, loop } from "../../base/meta/loop.ts";
-import { runTransaction } from "../../base/meta/outcome.ts";
-import { ignoreUnreadable } from "../../base/meta/record-bytes.ts";
+import { ignoreUnreadable, type Loop, loop, runTransaction } from "../../base/index.ts";
 import { putRobotUse } from "../robots/robots.store.ts";
 import { putUserUse } from "../users/users.store.ts";
 import type { Identity } from "./identity.ts";

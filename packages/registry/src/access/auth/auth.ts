@@ -4,11 +4,13 @@ import type { Env, Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import type { RepositoryAction } from "../../base/core/rbac.ts";
-import type { Scope } from "../../base/core/scope.ts";
-import type { NoteUser } from "../../base/http/access-log.ts";
-import { clientOf } from "../../base/http/client-address.ts";
-import type { Configuration } from "../../base/settings/system/configuration.core.ts";
+import {
+  type Configuration,
+  clientOf,
+  type NoteUser,
+  type RepositoryAction,
+  type Scope,
+} from "../../base/index.ts";
 import { adminId, adminName } from "../users/tables.store.ts";
 import { type AccountUses, createAccountUses } from "./account-uses.ts";
 import type { CurrentConfiguration } from "./current-configuration.ts";
@@ -56,7 +58,7 @@ import { personOf } from "./verification/revalidation.ts";
 import type { Verification, Verified } from "./verification/verification.ts";
 import { createVerification } from "./verification/verification.ts";
 
-export type { RepositoryAction } from "../../base/core/rbac.ts";
+export type { RepositoryAction } from "../../base/index.ts";
 export type { AuthFailure } from "./failure.ts";
 export { actorOf, type Identity } from "./identity.ts";
 export type { Need } from "./permissions/need.ts";

@@ -3,10 +3,12 @@
 
 import { type Env, errorCode } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import type { Configuration } from "../../base/settings/system/configuration.core.ts";
-import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
-import { strictConfiguration } from "../../base/settings/system/tables.store.ts";
+import {
+  type Configuration,
+  readConfiguration,
+  strictConfiguration,
+  withSnapshot,
+} from "../../base/index.ts";
 import { revalidateMs } from "./verification/credential-cache.ts";
 
 export interface CurrentConfiguration {

@@ -1,7 +1,6 @@
 // Describes the client of a request for the audit log: its address and its credential.
 
-import type { EventSource } from "../../base/events/event.ts";
-import { plainAddress } from "../../base/http/client-address.ts";
+import { type EventSource, plainAddress } from "../../base/index.ts";
 import type { CredentialRef, Identity } from "./identity.ts";
 
 export interface Client {

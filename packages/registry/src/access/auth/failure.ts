@@ -1,9 +1,7 @@
 // Authentication and authorization failures, with their messages and challenges.
 
 import type { RepositoryName } from "@sampan/oci/model";
-import { projectOf } from "../../base/core/project-name.ts";
-import type { ErrorCode } from "../../base/schema/error-codes.ts";
-import { secondFactorPhrases } from "../../base/schema/second-factor.ts";
+import { type ErrorCode, projectOf, secondFactorPhrases } from "../../base/index.ts";
 import type { BearerError } from "./challenge.ts";
 import { basicChallenge, bearerChallenge } from "./challenge.ts";
 import type { AccountRefused } from "./external/external-logins.ts";

@@ -1,7 +1,7 @@
 // The identity of a client whose credential has been verified.
 
 import type { RepositoryName } from "@sampan/oci/model";
-import type { Limit, RepositoryAction, RobotGrant } from "../../base/core/rbac.ts";
+import type { Limit, RepositoryAction, RobotGrant } from "../../base/index.ts";
 import { isAdministrator, type User } from "../users/users.store.ts";
 
 export type Identity =

@@ -6,8 +6,7 @@
 import { createHash, timingSafeEqual } from "node:crypto";
 import { type Env, err, ok, type Result, trustedTime } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { CommitFailure } from "../../base/meta/outcome.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { type CommitFailure, withSnapshot } from "../../base/index.ts";
 import {
   createSession,
   deleteSession,

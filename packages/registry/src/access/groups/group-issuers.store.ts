@@ -6,16 +6,17 @@
 import { isDeepStrictEqual } from "node:util";
 import { ok, type Result } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
-import { createOutbox } from "../../base/events/outbox.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
 import {
+  type CommitFailure,
+  type Configuration,
+  createOutbox,
   deletedProjects,
+  issuerName,
   keptSettings,
-} from "../../base/settings/projects/deleted-projects.store.ts";
-import type { Configuration } from "../../base/settings/system/configuration.core.ts";
-import { issuerName } from "../../base/settings/values/issuer-url.core.ts";
-import { parseServerUrls } from "../../base/settings/values/servers.core.ts";
+  parseServerUrls,
+  runTransaction,
+  withSnapshot,
+} from "../../base/index.ts";
 import { type GroupMember, listGroupMemberships, type Member } from "../members/members.store.ts";
 import { scanExternalUsers } from "../users/external-users.store.ts";
 import {

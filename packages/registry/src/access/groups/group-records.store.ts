@@ -2,10 +2,20 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import { computeDigest, type Digest } from "@sampan/oci/model";
-import { digest, single, u32 } from "../../base/meta/key-formats.ts";
-import { isSequenceNumber } from "../../base/meta/settings.ts";
-import { json, setting, type Table, type TableReads, table } from "../../base/meta/table.ts";
-import { findRow, listIds, scanRows } from "../../base/meta/table-scans.ts";
+import {
+  digest,
+  findRow,
+  isSequenceNumber,
+  json,
+  listIds,
+  scanRows,
+  setting,
+  single,
+  type Table,
+  type TableReads,
+  table,
+  u32,
+} from "../../base/index.ts";
 import type { KnownDirectory } from "./directory-identity.core.ts";
 import { type GroupFields, identityOf } from "./group.core.ts";
 

@@ -1,9 +1,7 @@
 // Resolves the group that a request describes, for creating it or for adding it to a project.
 
 import { err, ok, type Result } from "@sampan/env";
-import { normalizeDn } from "../../base/core/distinguished-name.ts";
-import type { CommitFailure } from "../../base/meta/outcome.ts";
-import type { ApiGroupRequest } from "../../base/schema/index.ts";
+import { type ApiGroupRequest, type CommitFailure, normalizeDn } from "../../base/index.ts";
 import { commitFailed, failed } from "../api/failure.ts";
 import { type ApiReply, type Context, read } from "../api/route.ts";
 import {

@@ -1,7 +1,7 @@
 // What identifies a group: an LDAP group's DN, or an OIDC group's exact name in the groups claim.
 
 import type { Result } from "@sampan/env";
-import { dnCharsMax, firstDnValue, normalizeDn } from "../../base/core/distinguished-name.ts";
+import { dnCharsMax, firstDnValue, normalizeDn } from "../../base/index.ts";
 
 /** Harbor's numbers. Its type 2 belongs to the HTTP authentication proxy, which Sampan lacks. */
 export const groupTypeIds = { ldap: 1, oidc: 3 } as const;

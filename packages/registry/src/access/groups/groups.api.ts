@@ -1,16 +1,19 @@
 // The routes of /api/v2.0/usergroups.
 
 import type { XStatic } from "typebox/schema";
-import { dnCharsMax, isSameDn } from "../../base/core/distinguished-name.ts";
-import { pathParams } from "../../base/schema/api.ts";
-import type { ApiFoundGroup, ApiGroup, ApiGroupRequest } from "../../base/schema/index.ts";
 import {
+  type ApiFoundGroup,
+  type ApiGroup,
+  type ApiGroupRequest,
   arrayOf,
+  dnCharsMax,
   foundGroupSchema,
   groupRequestSchema,
   groupSchema,
-} from "../../base/schema/index.ts";
-import { issuerName } from "../../base/settings/values/issuer-url.core.ts";
+  isSameDn,
+  issuerName,
+  pathParams,
+} from "../../base/index.ts";
 import { viaRoute } from "../api/audit-state.ts";
 import { administers, denyIfExpiring } from "../api/delegation.ts";
 import { failed } from "../api/failure.ts";

@@ -2,8 +2,7 @@
 
 import { countOf, type HealthCheck, shellWord } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
+import { readConfiguration, withSnapshot } from "../../base/index.ts";
 import { isOfOtherIssuer, issuersInUse } from "./group-issuers.store.ts";
 import { listGroups } from "./group-records.store.ts";
 

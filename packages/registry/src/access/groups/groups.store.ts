@@ -4,11 +4,15 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
-import { createOutbox } from "../../base/events/outbox.ts";
-import { idSequences, takeId } from "../../base/meta/imported-ids.store.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { lineUpForNumber } from "../../base/meta/settings.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
+import {
+  type CommitFailure,
+  createOutbox,
+  idSequences,
+  lineUpForNumber,
+  runTransaction,
+  takeId,
+  withSnapshot,
+} from "../../base/index.ts";
 import { listGroupMemberships } from "../members/members.store.ts";
 import { membershipKeys } from "../members/tables.store.ts";
 import {

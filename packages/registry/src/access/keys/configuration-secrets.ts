@@ -2,19 +2,18 @@
 
 import { type Env, err, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { CommitFailure } from "../../base/meta/outcome.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import type { Configuration, Secrets } from "../../base/settings/system/configuration.core.ts";
 import {
+  type CommitFailure,
+  type Configuration,
   type InvalidChange,
   readSealedSecrets,
   type SealedSecrets,
-} from "../../base/settings/system/configuration.store.ts";
-import {
   type SecretName,
+  type Secrets,
   secretNames,
   secretUrlItems,
-} from "../../base/settings/system/login-items.core.ts";
+  withSnapshot,
+} from "../../base/index.ts";
 import { openSecret, sealSecret } from "./sealed-secrets.ts";
 
 /** Returns "" if the secret is not set, or was set for another URL than the one in `configuration`. */

@@ -3,8 +3,7 @@
 
 import type { Env } from "@sampan/env";
 import type { Transaction } from "@sampan/kv/txn";
-import { type Epoch, readEpoch } from "../../base/meta/epoch.ts";
-import type { MasterKeys } from "../../base/meta/master-keys.ts";
+import { type Epoch, type MasterKeys, readEpoch } from "../../base/index.ts";
 import { generateKey, requireMaster, wrapRing } from "./open-keys.store.ts";
 import { putRing, readRing } from "./rings.store.ts";
 

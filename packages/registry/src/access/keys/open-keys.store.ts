@@ -3,10 +3,18 @@
 import { generateKeyPairSync } from "node:crypto";
 import { type Env, IoError, isDueAt, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { decrypt, encrypt, fingerprintOf, keyBytes } from "../../base/meta/box.ts";
-import { type MasterKey, type MasterKeys, masterKeysOf } from "../../base/meta/master-keys.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
+import {
+  type CommitFailure,
+  decrypt,
+  encrypt,
+  fingerprintOf,
+  keyBytes,
+  type MasterKey,
+  type MasterKeys,
+  masterKeysOf,
+  runTransaction,
+  withSnapshot,
+} from "../../base/index.ts";
 import { putOriginal, type Ring, type RingKind, readRing, type StoredKey } from "./rings.store.ts";
 
 export interface OpenKey extends Omit<StoredKey, "material"> {

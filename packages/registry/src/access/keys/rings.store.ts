@@ -2,10 +2,16 @@
 // Until its first rotation, a kind has one key, which is in a setting.
 
 import type { Entry, Reader, Transaction } from "@sampan/kv/txn";
-import { fingerprintOf } from "../../base/meta/box.ts";
-import { type KeyFormat, text } from "../../base/meta/key-formats.ts";
-import { ignoreUnreadable, readable } from "../../base/meta/record-bytes.ts";
-import { json, setting, table } from "../../base/meta/table.ts";
+import {
+  fingerprintOf,
+  ignoreUnreadable,
+  json,
+  type KeyFormat,
+  readable,
+  setting,
+  table,
+  text,
+} from "../../base/index.ts";
 
 export const ringKinds = ["sealing", "token"] as const;
 export type RingKind = (typeof ringKinds)[number];

@@ -9,8 +9,7 @@
 
 import { type Env, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { decrypt, encrypt, keyBytes, nonceBytes } from "../../base/meta/box.ts";
-import type { CommitFailure } from "../../base/meta/outcome.ts";
+import { type CommitFailure, decrypt, encrypt, keyBytes, nonceBytes } from "../../base/index.ts";
 import { ensureKey, type OpenKey, readKeys } from "./open-keys.store.ts";
 
 const originalMark = "$aes-256-gcm$";

@@ -1,7 +1,7 @@
 // The swarm's certificate authority, which the supernodes store and rotate.
 
 import type { Result } from "@sampan/env";
-import type { ApiKey } from "../../base/schema/keys.ts";
+import type { ApiKey } from "../../base/index.ts";
 
 export interface SwarmKeys {
   /** Returns no keys if there is no supernode. */

@@ -4,7 +4,7 @@
 import { type Env, err, ok, type Result } from "@sampan/env";
 import { Semaphore } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
-import type { Configuration } from "../../base/settings/system/configuration.core.ts";
+import type { Configuration } from "../../base/index.ts";
 import { readConfigurationSecret } from "../keys/configuration-secrets.ts";
 import type { Directory } from "./directory.ts";
 import type { Failover } from "./failover.ts";

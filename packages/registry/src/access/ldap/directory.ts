@@ -4,7 +4,7 @@
 import type { Env } from "@sampan/env";
 import { Semaphore } from "@sampan/env/async";
 import type { Filter } from "ldapts";
-import { isSameDn, normalizeDn } from "../../base/core/distinguished-name.ts";
+import { isSameDn, normalizeDn } from "../../base/index.ts";
 import { reportedGroupsMax } from "../groups/group.core.ts";
 import {
   type Account,

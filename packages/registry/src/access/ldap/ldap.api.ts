@@ -2,7 +2,6 @@
 // can check the settings before switching to them.
 
 import type { XStatic } from "typebox/schema";
-import { normalizeDn } from "../../base/core/distinguished-name.ts";
 import {
   type ApiLdapGroup,
   type ApiLdapImportFailure,
@@ -11,14 +10,15 @@ import {
   type ApiLdapPingResult,
   type ApiLdapUser,
   arrayOf,
+  type Configuration,
   ldapGroupSchema,
   ldapImportRequestSchema,
   ldapPingRequestSchema,
   ldapPingResultSchema,
   ldapUserSchema,
-} from "../../base/schema/index.ts";
-import type { Configuration } from "../../base/settings/system/configuration.core.ts";
-import { parseServerUrls } from "../../base/settings/values/servers.core.ts";
+  normalizeDn,
+  parseServerUrls,
+} from "../../base/index.ts";
 import { commitFailed, failed, foreignError } from "../api/failure.ts";
 import type { ApiReply, ApiRequest, Context, ListReply } from "../api/route.ts";
 import { reply, route } from "../api/route.ts";

@@ -1,10 +1,14 @@
 // Checks the directory while it is the source of logins.
 
 import type { HealthCheck } from "@sampan/env/health";
-import { type CheckDeps, noResponse, probe } from "../../base/meta/health.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import type { Configuration } from "../../base/settings/system/configuration.core.ts";
-import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
+import {
+  type CheckDeps,
+  type Configuration,
+  noResponse,
+  probe,
+  readConfiguration,
+  withSnapshot,
+} from "../../base/index.ts";
 import { readConfigurationSecret } from "../keys/configuration-secrets.ts";
 import type { UseDirectory } from "./access.ts";
 import { SearchAccountError } from "./settings.core.ts";

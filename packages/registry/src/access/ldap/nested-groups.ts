@@ -1,6 +1,6 @@
 // Finds the groups that contain a user's groups, and derives Active Directory's primary group.
 
-import { normalizeDn } from "../../base/core/distinguished-name.ts";
+import { normalizeDn } from "../../base/index.ts";
 import { type Entry, textsOf } from "./entry.core.ts";
 
 /** A user's own groups are level 1. Groups beyond this level do not count. */

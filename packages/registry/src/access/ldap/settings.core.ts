@@ -1,8 +1,11 @@
 // The LDAP settings in the form in which they are used, and the checks that need several of them.
 
-import { normalizeDn } from "../../base/core/distinguished-name.ts";
-import type { Configuration } from "../../base/settings/system/configuration.core.ts";
-import { parseServerUrls, serverUrlsRule } from "../../base/settings/values/servers.core.ts";
+import {
+  type Configuration,
+  normalizeDn,
+  parseServerUrls,
+  serverUrlsRule,
+} from "../../base/index.ts";
 
 export type Scope = "base" | "one" | "sub";
 

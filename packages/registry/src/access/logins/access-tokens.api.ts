@@ -3,22 +3,20 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { XStatic } from "typebox/schema";
-import { parseProjectName } from "../../base/core/project-name.ts";
-import type { Limit } from "../../base/core/rbac.ts";
-import type { CommitFailure } from "../../base/meta/outcome.ts";
-import { pathParams } from "../../base/schema/api.ts";
-import type {
-  ApiAccessToken,
-  ApiAccessTokenCreated,
-  ApiAccessTokenRequest,
-} from "../../base/schema/index.ts";
 import {
+  type ApiAccessToken,
+  type ApiAccessTokenCreated,
+  type ApiAccessTokenRequest,
   accessTokenCreatedSchema,
   accessTokenRequestSchema,
   accessTokenSchema,
   arrayOf,
-} from "../../base/schema/index.ts";
-import { isoTime } from "../../base/schema/time.ts";
+  type CommitFailure,
+  isoTime,
+  type Limit,
+  parseProjectName,
+  pathParams,
+} from "../../base/index.ts";
 import { viaRoute } from "../api/audit-state.ts";
 import { denyIfExpiring } from "../api/delegation.ts";
 import { commitFailed, failed } from "../api/failure.ts";

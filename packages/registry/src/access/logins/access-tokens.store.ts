@@ -3,16 +3,24 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
-import type { Limit } from "../../base/core/rbac.ts";
-import type { Actor } from "../../base/events/actor.ts";
-import { createOutbox, type Outbox } from "../../base/events/outbox.ts";
-import { fields, u32 } from "../../base/meta/key-formats.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { readable } from "../../base/meta/record-bytes.ts";
-import { secretFingerprint } from "../../base/meta/secret-fingerprint.ts";
-import { isSequenceNumber, lineUpForNumber, nextNumber } from "../../base/meta/settings.ts";
-import { json, table } from "../../base/meta/table.ts";
-import { savedLoginDescription } from "../../base/schema/access-token.ts";
+import {
+  type Actor,
+  type CommitFailure,
+  createOutbox,
+  fields,
+  isSequenceNumber,
+  json,
+  type Limit,
+  lineUpForNumber,
+  nextNumber,
+  type Outbox,
+  readable,
+  runTransaction,
+  savedLoginDescription,
+  secretFingerprint,
+  table,
+  u32,
+} from "../../base/index.ts";
 import { findUserById, type User, userKeys } from "../users/users.store.ts";
 
 /** Per user. Expired tokens count until they are deleted or replaced. */

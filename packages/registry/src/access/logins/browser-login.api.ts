@@ -1,7 +1,7 @@
 // Browser login and logout under /c/, the paths that Harbor's portal uses. Sessions and their CSRF
 // protection are in access/auth/sessions.ts.
 
-import { loginRequestSchema, userExistsRequestSchema } from "../../base/schema/index.ts";
+import { loginRequestSchema, userExistsRequestSchema } from "../../base/index.ts";
 import { commitFailed, csrfHeader, failed } from "../api/failure.ts";
 import type { ApiReply, ApiRequest, Context } from "../api/route.ts";
 import { read, reply, route } from "../api/route.ts";

@@ -4,11 +4,15 @@
 
 import { ok, type Result, type TrustedTime } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { EventSource } from "../../base/events/event.ts";
-import { createOutbox } from "../../base/events/outbox.ts";
-import { text } from "../../base/meta/key-formats.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { json, table } from "../../base/meta/table.ts";
+import {
+  type CommitFailure,
+  createOutbox,
+  type EventSource,
+  json,
+  runTransaction,
+  table,
+  text,
+} from "../../base/index.ts";
 import { findUserById } from "../users/users.store.ts";
 
 export interface Session {

@@ -3,9 +3,7 @@
 // containerd tries first.
 
 import type { XStatic } from "typebox/schema";
-import { parseScopes } from "../../base/core/scope.ts";
-import { type ApiToken, tokenSchema } from "../../base/schema/index.ts";
-import { isoTime } from "../../base/schema/time.ts";
+import { type ApiToken, isoTime, parseScopes, tokenSchema } from "../../base/index.ts";
 import { authFailed, foreignError, unauthorized } from "../api/failure.ts";
 import { type ApiReply, type ApiRequest, type Context, route } from "../api/route.ts";
 import type { Identity, IssuedToken } from "../auth/auth.ts";

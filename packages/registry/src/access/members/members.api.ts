@@ -3,19 +3,24 @@
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
-import { dnCharsMax, isSameDn } from "../../base/core/distinguished-name.ts";
-import { idOfRole, memberRoleOf, roleIds } from "../../base/core/rbac.ts";
-import { parseRepositoryLimit } from "../../base/core/repository-limit.ts";
-import type { CommitFailure } from "../../base/meta/outcome.ts";
-import { pathParams } from "../../base/schema/api.ts";
-import type { ApiMember, ApiMemberRequest, ApiRoleRequest } from "../../base/schema/index.ts";
 import {
+  type ApiMember,
+  type ApiMemberRequest,
+  type ApiRoleRequest,
   arrayOf,
+  type CommitFailure,
+  dnCharsMax,
+  idOfRole,
+  isSameDn,
   memberRequestSchema,
+  memberRoleOf,
   memberSchema,
+  type Project,
+  parseRepositoryLimit,
+  pathParams,
+  roleIds,
   roleRequestSchema,
-} from "../../base/schema/index.ts";
-import type { Project } from "../../base/settings/projects/projects.store.ts";
+} from "../../base/index.ts";
 import { viaRoute } from "../api/audit-state.ts";
 import { denyAssignment, denyMemberChange } from "../api/delegation.ts";
 import { commitFailed, failed } from "../api/failure.ts";

@@ -7,21 +7,25 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
-import type { ProjectName } from "../../base/core/project-name.ts";
-import { idOfRole, type MemberRole, memberRoleOf } from "../../base/core/rbac.ts";
-import { createOutbox } from "../../base/events/outbox.ts";
-import { readBatch } from "../../base/meta/batch.ts";
 import {
+  type CommitFailure,
+  createOutbox,
   findReservedId,
+  idOfRole,
   idSequences,
+  isSequenceNumber,
+  lastNumber,
+  type MemberRole,
+  memberRoleOf,
   type NewObject,
+  oneSnapshot,
+  type ProjectName,
+  projectRecords,
+  readBatch,
   reservedIdMax,
-} from "../../base/meta/imported-ids.store.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { isSequenceNumber, lastNumber } from "../../base/meta/settings.ts";
-import { oneSnapshot } from "../../base/meta/snapshot.ts";
-import { scanRows } from "../../base/meta/table-scans.ts";
-import { projectRecords } from "../../base/settings/projects/tables.store.ts";
+  runTransaction,
+  scanRows,
+} from "../../base/index.ts";
 import { reservedNameOf } from "../groups/group.core.ts";
 import { findGroupById, groupRecords } from "../groups/group-records.store.ts";
 import { findCustomRole, findRoleName, roleRecords } from "../roles/role-records.store.ts";

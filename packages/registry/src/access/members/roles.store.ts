@@ -2,11 +2,15 @@
 // Every decision about what a user may see or do reads roles from here.
 
 import type { Reader } from "@sampan/kv/txn";
-import type { ProjectPermission } from "../../base/core/permission.ts";
-import type { ProjectName } from "../../base/core/project-name.ts";
-import { type MemberRole, permissionsOfRole, type RoleGrant } from "../../base/core/rbac.ts";
-import { readBatch } from "../../base/meta/batch.ts";
-import { ignoreUnreadable } from "../../base/meta/record-bytes.ts";
+import {
+  ignoreUnreadable,
+  type MemberRole,
+  type ProjectName,
+  type ProjectPermission,
+  permissionsOfRole,
+  type RoleGrant,
+  readBatch,
+} from "../../base/index.ts";
 import { findCustomRole } from "../roles/role-records.store.ts";
 import { type UserRecord, userRecords } from "../users/tables.store.ts";
 import type { User } from "../users/users.store.ts";

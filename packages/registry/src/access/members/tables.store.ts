@@ -1,12 +1,21 @@
 // Each membership has two equal records, one under the project and one under the user or group.
 
 import type { Key } from "@sampan/kv/txn";
-import type { ProjectName } from "../../base/core/project-name.ts";
-import { roleIds } from "../../base/core/rbac.ts";
-import { idSequences, reservedIdMax } from "../../base/meta/imported-ids.store.ts";
-import { fields, oneOf, project, u32 } from "../../base/meta/key-formats.ts";
-import { lastNumber } from "../../base/meta/settings.ts";
-import { json, type Repair, type Table, table } from "../../base/meta/table.ts";
+import {
+  fields,
+  idSequences,
+  json,
+  lastNumber,
+  oneOf,
+  type ProjectName,
+  project,
+  type Repair,
+  reservedIdMax,
+  roleIds,
+  type Table,
+  table,
+  u32,
+} from "../../base/index.ts";
 
 export interface MembershipId {
   readonly project: ProjectName;

@@ -3,9 +3,12 @@
 
 import { type Env, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import type { ApiOidcMoveResult } from "../../base/schema/index.ts";
+import {
+  type ApiOidcMoveResult,
+  type CommitFailure,
+  runTransaction,
+  withSnapshot,
+} from "../../base/index.ts";
 import type { ExternalProfile } from "../auth/external/login-provider.ts";
 import { moveGroups } from "../groups/group-issuers.store.ts";
 import {

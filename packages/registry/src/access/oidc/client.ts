@@ -4,8 +4,7 @@
 import { hash } from "node:crypto";
 import { type Env, err, errorCode, errorMessage, IoError, ok, type Result } from "@sampan/env";
 import * as openid from "openid-client";
-import type { Claims } from "../../base/settings/values/claims.core.ts";
-import { unsafeUrlReason } from "../../base/settings/values/issuer-url.core.ts";
+import { type Claims, unsafeUrlReason } from "../../base/index.ts";
 import type { Tokens } from "./grant-secrets.core.ts";
 import { type FetchedGroups, fetchGraphGroups } from "./group-overage.ts";
 import { type IssuerMetadata, type Issuers, issuerLimits } from "./issuers.ts";

@@ -3,8 +3,7 @@
 import type { Env } from "@sampan/env";
 import { bindChecks } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
-import { loop } from "../../base/meta/loop.ts";
-import { issuerName } from "../../base/settings/values/issuer-url.core.ts";
+import { issuerName, loop } from "../../base/index.ts";
 import type { Feature } from "../api/feature.ts";
 import { withDeps } from "../api/route.ts";
 import { keepGrantsAlive } from "./keep-alive.job.ts";

@@ -1,7 +1,7 @@
 // What a grant holds in encrypted form. A logout at the provider may revoke the tokens of that browser's
 // sign-in, so a grant also has those of earlier sign-ins, for the person's other devices and CLI secret.
 
-import type { Claims } from "../../base/settings/values/claims.core.ts";
+import type { Claims } from "../../base/index.ts";
 
 export interface Tokens {
   readonly accessToken: string;

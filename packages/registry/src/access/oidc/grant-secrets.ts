@@ -3,10 +3,12 @@
 import { hash } from "node:crypto";
 import type { Env, Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { CommitFailure } from "../../base/meta/outcome.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import type { Configuration } from "../../base/settings/system/configuration.core.ts";
-import { issuerName } from "../../base/settings/values/issuer-url.core.ts";
+import {
+  type CommitFailure,
+  type Configuration,
+  issuerName,
+  withSnapshot,
+} from "../../base/index.ts";
 import type { Secrets } from "./grant-secrets.core.ts";
 import { findGrant, type Grant, type GrantId, grantPurpose } from "./grants.store.ts";
 import { openJson, sealJson } from "./sealed-json.ts";

@@ -6,9 +6,7 @@
 import { err, isDueAt, ok, type Result } from "@sampan/env";
 import type { Reader, Snapshot, Store, Transaction } from "@sampan/kv/txn";
 import { computeDigest, type Digest } from "@sampan/oci/model";
-import { digest } from "../../base/meta/key-formats.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { json, table } from "../../base/meta/table.ts";
+import { type CommitFailure, digest, json, runTransaction, table } from "../../base/index.ts";
 
 export interface GrantId {
   readonly issuer: string;

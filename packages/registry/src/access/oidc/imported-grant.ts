@@ -3,14 +3,15 @@
 
 import { type Env, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { CommitFailure } from "../../base/meta/outcome.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import type { ApiOidcTokens } from "../../base/schema/index.ts";
 import {
+  type ApiOidcTokens,
+  type CommitFailure,
   readClaimPaths,
   readConfiguration,
-} from "../../base/settings/system/configuration.store.ts";
-import { unverifiedClaims, usedClaims } from "../../base/settings/values/claims.core.ts";
+  unverifiedClaims,
+  usedClaims,
+  withSnapshot,
+} from "../../base/index.ts";
 import type { Secrets } from "./grant-secrets.core.ts";
 import { sealGrant } from "./grant-secrets.ts";
 import type { Grant, GrantId } from "./grants.store.ts";

@@ -5,11 +5,7 @@ import { type Env, err, errorMessage, IoError, ok, type Result } from "@sampan/e
 import { BoundedCache } from "@sampan/env/cache";
 import { createHttpClient, type HttpClientOptions } from "@sampan/oci/remote";
 import { createLocalJWKSet, errors, type JWTPayload, type JWTVerifyGetKey, jwtVerify } from "jose";
-import {
-  isSameIssuer,
-  issuerName,
-  unsafeUrlReason,
-} from "../../base/settings/values/issuer-url.core.ts";
+import { isSameIssuer, issuerName, unsafeUrlReason } from "../../base/index.ts";
 
 /** An issuer's discovery document. */
 export interface IssuerMetadata {

@@ -3,9 +3,7 @@
 
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { snapshotPerRead, withSnapshot } from "../../base/meta/snapshot.ts";
-import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
-import { issuerName } from "../../base/settings/values/issuer-url.core.ts";
+import { issuerName, readConfiguration, snapshotPerRead, withSnapshot } from "../../base/index.ts";
 import { findExternalUser } from "../users/external-users.store.ts";
 import { changeGrant, type Grant, oidcGrants } from "./grants.store.ts";
 import type { OidcProvider } from "./provider.ts";

@@ -2,7 +2,7 @@
 
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { Configuration } from "../../base/settings/system/configuration.core.ts";
+import type { Configuration } from "../../base/index.ts";
 import { grantIdOf, readOwnSecrets } from "./grant-secrets.ts";
 import { openJson, sealJson } from "./sealed-json.ts";
 

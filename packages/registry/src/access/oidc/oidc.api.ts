@@ -1,17 +1,19 @@
 // The routes of OIDC sign-in, at the paths that Harbor uses, the test of a provider's URL, and the
 // move of accounts to a new URL.
 
-import type { ApiOidcIssuer, ApiOidcMove, ApiOidcMoveResult } from "../../base/schema/index.ts";
 import {
+  type ApiOidcIssuer,
+  type ApiOidcMove,
+  type ApiOidcMoveResult,
   arrayOf,
+  issuerName,
   oidcIssuerSchema,
   oidcMoveResultSchema,
   oidcMoveSchema,
   oidcOnboardSchema,
   oidcPingSchema,
-} from "../../base/schema/index.ts";
-import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
-import { issuerName } from "../../base/settings/values/issuer-url.core.ts";
+  readConfiguration,
+} from "../../base/index.ts";
 import { denyIfExpiring } from "../api/delegation.ts";
 import { commitFailed, failed } from "../api/failure.ts";
 import type { ApiReply, ApiRequest, Context } from "../api/route.ts";

@@ -2,10 +2,14 @@
 
 import { type HealthCheck, shellWord } from "@sampan/env/health";
 import type { Reader } from "@sampan/kv/txn";
-import { type CheckDeps, noResponse, probe } from "../../base/meta/health.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import type { Configuration } from "../../base/settings/system/configuration.core.ts";
-import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
+import {
+  type CheckDeps,
+  type Configuration,
+  noResponse,
+  probe,
+  readConfiguration,
+  withSnapshot,
+} from "../../base/index.ts";
 import { isOfOtherIssuer, issuersInUse } from "../groups/group-issuers.store.ts";
 import { listGroups } from "../groups/group-records.store.ts";
 import { listGroupMemberships } from "../members/members.store.ts";

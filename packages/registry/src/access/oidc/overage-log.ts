@@ -1,7 +1,7 @@
 // Remembers, for the health checks, the latest users whose groups did not fit into their token.
 
 import type { Env } from "@sampan/env";
-import type { Profile } from "../../base/settings/values/claims.core.ts";
+import type { Profile } from "../../base/index.ts";
 import type { FetchedGroups } from "./group-overage.ts";
 
 const keptMs = 24 * 60 * 60_000;

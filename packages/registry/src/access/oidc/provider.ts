@@ -5,24 +5,26 @@ import { isDeepStrictEqual } from "node:util";
 import { type Env, err, ok, type Result } from "@sampan/env";
 import { Semaphore } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
-import { defaultStarts } from "../../base/meta/default-starts.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import type { Configuration } from "../../base/settings/system/configuration.core.ts";
-import { readClaimPaths, readGroupFilter } from "../../base/settings/system/configuration.store.ts";
 import {
   type Claims,
+  type Configuration,
   claimItems,
   claimOf,
+  defaultGroupAgeMs,
+  defaultStarts,
+  type GroupFilter,
   groupsOf,
   hasOverage,
   issuedMsOf,
+  parseGroupAge,
   profileOf,
+  readClaimPaths,
+  readGroupFilter,
   usedClaims,
   valueAt,
   withoutGroups,
-} from "../../base/settings/values/claims.core.ts";
-import { defaultGroupAgeMs, parseGroupAge } from "../../base/settings/values/group-age.core.ts";
-import type { GroupFilter } from "../../base/settings/values/group-filter.core.ts";
+  withSnapshot,
+} from "../../base/index.ts";
 import type {
   BearerVerdict,
   ExternalProfile,

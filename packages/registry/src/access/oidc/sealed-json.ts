@@ -2,7 +2,7 @@
 
 import type { Env, Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { CommitFailure } from "../../base/meta/outcome.ts";
+import type { CommitFailure } from "../../base/index.ts";
 import { openSecret, sealSecret } from "../keys/sealed-secrets.ts";
 
 export function sealJson(

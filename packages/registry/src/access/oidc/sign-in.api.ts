@@ -2,9 +2,13 @@
 // sign-in is in an encrypted cookie, so a visitor stores nothing and any registry can continue it.
 
 import { ok, type Result } from "@sampan/env";
-import type { CommitFailure } from "../../base/meta/outcome.ts";
-import type { ApiOidcError, ApiOidcOnboard } from "../../base/schema/index.ts";
-import { issuedMsOf, unverifiedClaims } from "../../base/settings/values/claims.core.ts";
+import {
+  type ApiOidcError,
+  type ApiOidcOnboard,
+  type CommitFailure,
+  issuedMsOf,
+  unverifiedClaims,
+} from "../../base/index.ts";
 import { commitFailed, csrfHeader, failed } from "../api/failure.ts";
 import { type ApiReply, type ApiRequest, type Context, read } from "../api/route.ts";
 import type { ActiveProvider } from "../auth/external/external-logins.ts";

@@ -2,12 +2,17 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
-import { createOutbox } from "../../base/events/outbox.ts";
-import { fields, u32 } from "../../base/meta/key-formats.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { readable } from "../../base/meta/record-bytes.ts";
-import { json, table } from "../../base/meta/table.ts";
-import { rowsIn } from "../../base/meta/table-scans.ts";
+import {
+  type CommitFailure,
+  createOutbox,
+  fields,
+  json,
+  readable,
+  rowsIn,
+  runTransaction,
+  table,
+  u32,
+} from "../../base/index.ts";
 import {
   disableEncodedRobot,
   nameInSystem,

@@ -1,7 +1,11 @@
 // GET /api/v2.0/permissions lists the permissions that a robot can be given.
 
-import { projectCatalogue, systemCatalogue } from "../../base/core/robot-permissions.ts";
-import { type ApiPermissions, permissionsSchema } from "../../base/schema/index.ts";
+import {
+  type ApiPermissions,
+  permissionsSchema,
+  projectCatalogue,
+  systemCatalogue,
+} from "../../base/index.ts";
 import { failed } from "../api/failure.ts";
 import { type Context, read, reply, route } from "../api/route.ts";
 import type { Identity } from "../auth/auth.ts";

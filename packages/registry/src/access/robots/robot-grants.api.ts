@@ -2,19 +2,22 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
-import type { ProjectPermission, SystemPermission } from "../../base/core/permission.ts";
-import { parseProjectName } from "../../base/core/project-name.ts";
-import type { RobotGrant } from "../../base/core/rbac.ts";
-import { isLimited, limitablePermissions } from "../../base/core/rbac.ts";
-import { parseRepositoryLimit } from "../../base/core/repository-limit.ts";
 import {
+  type ApiRobotPermission,
+  findProject,
   inheritedLimit,
+  isLimited,
+  limitablePermissions,
   missingForRobot,
+  type Project,
+  type ProjectPermission,
+  parseProjectName,
+  parseRepositoryLimit,
   projectCatalogue,
+  type RobotGrant,
+  type SystemPermission,
   systemCatalogue,
-} from "../../base/core/robot-permissions.ts";
-import type { ApiRobotPermission } from "../../base/schema/index.ts";
-import { findProject, type Project } from "../../base/settings/projects/projects.store.ts";
+} from "../../base/index.ts";
 import { failed } from "../api/failure.ts";
 import type { ApiReply } from "../api/route.ts";
 import { actorOf, type Identity } from "../auth/auth.ts";

@@ -1,9 +1,12 @@
 // Converts a robot's record to its form in the API.
 
 import type { Reader } from "@sampan/kv/txn";
-import type { ApiRobot, ApiRobotPermission } from "../../base/schema/index.ts";
-import { isoTime } from "../../base/schema/time.ts";
-import { findProjectNames } from "../../base/settings/projects/projects.store.ts";
+import {
+  type ApiRobot,
+  type ApiRobotPermission,
+  findProjectNames,
+  isoTime,
+} from "../../base/index.ts";
 import { expiryOf, nameInSystem, type Robot } from "./robots.store.ts";
 
 /** `prefix` is the configured `robot_name_prefix`. */

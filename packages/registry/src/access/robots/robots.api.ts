@@ -3,26 +3,26 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { XStatic } from "typebox/schema";
-import type { Action } from "../../base/core/permission.ts";
-import { allRepositories, type RepositoryFilter } from "../../base/core/repository-limit.ts";
-import { addsPermissions, isWithinLimit } from "../../base/core/robot-permissions.ts";
-import type { CommitFailure } from "../../base/meta/outcome.ts";
-import { pathParams } from "../../base/schema/api.ts";
-import type {
-  ApiRobot,
-  ApiRobotCreated,
-  ApiRobotRequest,
-  ApiRobotSecret,
-} from "../../base/schema/index.ts";
 import {
+  type Action,
+  type ApiRobot,
+  type ApiRobotCreated,
+  type ApiRobotRequest,
+  type ApiRobotSecret,
+  addsPermissions,
+  allRepositories,
   arrayOf,
+  type CommitFailure,
+  isoTime,
+  isWithinLimit,
+  pathParams,
+  type RepositoryFilter,
+  readConfiguration,
   robotCreatedSchema,
   robotRequestSchema,
   robotSchema,
   robotSecretSchema,
-} from "../../base/schema/index.ts";
-import { isoTime } from "../../base/schema/time.ts";
-import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
+} from "../../base/index.ts";
 import { viaRoute } from "../api/audit-state.ts";
 import { authorize } from "../api/authorization.ts";
 import { denyIfOutlived, durationDaysWithin } from "../api/delegation.ts";

@@ -1,8 +1,7 @@
 // Finds robot accounts whose expiry is about to break their clients, or has just done so.
 
 import { type HealthCheck, type Problem, shellWord } from "@sampan/env/health";
-import type { CheckDeps } from "../../base/meta/health.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { type CheckDeps, withSnapshot } from "../../base/index.ts";
 import { expiryOf, scanRobots } from "./robots.store.ts";
 
 const noticeDays = 7;

@@ -5,17 +5,23 @@
 import { isDeepStrictEqual } from "node:util";
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
-import { isLimited } from "../../base/core/rbac.ts";
-import type { Actor } from "../../base/events/actor.ts";
-import { createOutbox } from "../../base/events/outbox.ts";
-import { readBatch } from "../../base/meta/batch.ts";
-import { idSequences, takeId } from "../../base/meta/imported-ids.store.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { readable } from "../../base/meta/record-bytes.ts";
-import { isSequenceNumber, lineUpForNumber, nextNumber } from "../../base/meta/settings.ts";
-import { scanValues } from "../../base/meta/table-scans.ts";
-import { findProject } from "../../base/settings/projects/projects.store.ts";
-import { projectRecords } from "../../base/settings/projects/tables.store.ts";
+import {
+  type Actor,
+  type CommitFailure,
+  createOutbox,
+  findProject,
+  idSequences,
+  isLimited,
+  isSequenceNumber,
+  lineUpForNumber,
+  nextNumber,
+  projectRecords,
+  readable,
+  readBatch,
+  runTransaction,
+  scanValues,
+  takeId,
+} from "../../base/index.ts";
 import { workloadRules } from "../workload-identity/tables.store.ts";
 import {
   type Robot,

@@ -1,11 +1,18 @@
 // The records of robot accounts, and the index of their names.
 
-import type { ProjectName } from "../../base/core/project-name.ts";
-import type { RobotGrant } from "../../base/core/rbac.ts";
-import { fields, text, u32 } from "../../base/meta/key-formats.ts";
-import { json, type Repair, type Table, table } from "../../base/meta/table.ts";
-import { findRow } from "../../base/meta/table-scans.ts";
-import { projectIds } from "../../base/settings/projects/tables.store.ts";
+import {
+  fields,
+  findRow,
+  json,
+  type ProjectName,
+  projectIds,
+  type Repair,
+  type RobotGrant,
+  type Table,
+  table,
+  text,
+  u32,
+} from "../../base/index.ts";
 import { firstAdminId } from "../users/tables.store.ts";
 
 export interface Robot {

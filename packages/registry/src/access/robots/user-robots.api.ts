@@ -2,7 +2,7 @@
 // of a deleted user, so a client can end the user's access first and then miss no new robot.
 
 import type { Key, Reader } from "@sampan/kv/txn";
-import { type ApiUserRobot, arrayOf, userRobotSchema } from "../../base/schema/index.ts";
+import { type ApiUserRobot, arrayOf, userRobotSchema } from "../../base/index.ts";
 import { failed } from "../api/failure.ts";
 import { type Context, type ListReply, read, reply, route } from "../api/route.ts";
 import { actorOf } from "../auth/auth.ts";

@@ -1,7 +1,6 @@
 // The rules for the name and the permissions of a custom role.
 
-import { permissionsOfRole } from "../../base/core/rbac.ts";
-import { builtInRoleNamed } from "../../base/schema/role.ts";
+import { builtInRoleNamed, permissionsOfRole } from "../../base/index.ts";
 
 /** No role has more than a project administrator, who can therefore give every role. */
 export const roleCatalogue: ReadonlySet<string> = permissionsOfRole("projectAdmin");

@@ -3,11 +3,15 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
-import type { Actor } from "../../base/events/actor.ts";
-import { createOutbox } from "../../base/events/outbox.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { lastNumbers, nextNumber } from "../../base/meta/settings.ts";
-import { customRolesMax } from "../../base/schema/role.ts";
+import {
+  type Actor,
+  type CommitFailure,
+  createOutbox,
+  customRolesMax,
+  lastNumbers,
+  nextNumber,
+  runTransaction,
+} from "../../base/index.ts";
 import { findProjectsWithRole } from "../members/members.store.ts";
 import {
   type CustomRole,

@@ -1,13 +1,16 @@
 // The records of custom roles. role-changes.store.ts writes them.
 
 import type { Reader } from "@sampan/kv/txn";
-import type { ProjectPermission } from "../../base/core/permission.ts";
-import type { MemberRole } from "../../base/core/rbac.ts";
-import { u32 } from "../../base/meta/key-formats.ts";
-import { ignoreUnreadable } from "../../base/meta/record-bytes.ts";
-import { isSequenceNumber } from "../../base/meta/settings.ts";
-import { json, table } from "../../base/meta/table.ts";
-import { customRolesMax } from "../../base/schema/role.ts";
+import {
+  customRolesMax,
+  ignoreUnreadable,
+  isSequenceNumber,
+  json,
+  type MemberRole,
+  type ProjectPermission,
+  table,
+  u32,
+} from "../../base/index.ts";
 
 export interface CustomRole {
   readonly id: number;

@@ -2,9 +2,6 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { XStatic } from "typebox/schema";
-import type { ProjectPermission } from "../../base/core/permission.ts";
-import { permissionsOfRole, type Role, roleIds } from "../../base/core/rbac.ts";
-import { pathParams } from "../../base/schema/api.ts";
 import {
   type ApiRole,
   type ApiRoleChange,
@@ -12,10 +9,15 @@ import {
   builtInRoleOf,
   customRolesMax,
   newRoleSchema,
+  type ProjectPermission,
+  pathParams,
+  permissionsOfRole,
+  type Role,
   roleChangeSchema,
+  roleIds,
   roleSchema,
   withImpliedPermissions,
-} from "../../base/schema/index.ts";
+} from "../../base/index.ts";
 import { viaRoute } from "../api/audit-state.ts";
 import { administers, denyIfExpiring } from "../api/delegation.ts";
 import { commitFailed, failed } from "../api/failure.ts";

@@ -2,7 +2,7 @@
 
 import { hash } from "node:crypto";
 import type { Env } from "@sampan/env";
-import type { ApiAuthenticatorKey } from "../../base/schema/index.ts";
+import type { ApiAuthenticatorKey } from "../../base/index.ts";
 
 const keyBytes = 20;
 const qrBorder = 4;

@@ -3,7 +3,7 @@
 
 import { assert, type Env, err, ok, type Result, trustedTime } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
+import { type CommitFailure, runTransaction } from "../../base/index.ts";
 import { openSecret, sealSecret } from "../keys/sealed-secrets.ts";
 import { findUserById, putUser, type User } from "../users/users.store.ts";
 import { recoveryHashOf, stepOf } from "./codes.ts";

@@ -1,9 +1,7 @@
 // Checks the password and the code in a request's body, for the routes under /c/.
 
 import { type Env, err, ok, type Result } from "@sampan/env";
-import { secretFingerprint } from "../../base/meta/secret-fingerprint.ts";
-import type { ApiLoginRequest } from "../../base/schema/index.ts";
-import { isoTime } from "../../base/schema/time.ts";
+import { type ApiLoginRequest, isoTime, secretFingerprint } from "../../base/index.ts";
 import { authFailed, commitFailed, failed, unauthorized, withCode } from "../api/failure.ts";
 import { type ApiReply, type ApiRequest, type Context, read } from "../api/route.ts";
 import { secondFactorMissing, tooMany, wrongPassword } from "../auth/failure.ts";

@@ -3,8 +3,7 @@
 
 import { ok } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
-import { runTransaction } from "../../base/meta/outcome.ts";
-import { setting } from "../../base/meta/table.ts";
+import { runTransaction, setting } from "../../base/index.ts";
 
 export interface Refusal {
   readonly userId: number;

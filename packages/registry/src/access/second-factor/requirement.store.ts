@@ -1,8 +1,7 @@
 // Reads the setting `second_factor_required` for a password login.
 
 import type { Reader } from "@sampan/kv/txn";
-import { ignoreUnreadable } from "../../base/meta/record-bytes.ts";
-import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
+import { ignoreUnreadable, readConfiguration } from "../../base/index.ts";
 
 /**
  * A damaged record requires nothing, so that an administrator can log in to repair it. That gives no

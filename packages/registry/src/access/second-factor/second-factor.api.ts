@@ -2,19 +2,17 @@
 // who must enrol has no session yet, and a stolen session or token must not be able to change the factor.
 
 import { err, type Result } from "@sampan/env";
-import type {
-  ApiAccessTokenCreated,
-  ApiEnrolmentRequest,
-  ApiRecoveryCodes,
-} from "../../base/schema/index.ts";
 import {
+  type ApiAccessTokenCreated,
+  type ApiEnrolmentRequest,
+  type ApiRecoveryCodes,
   accessTokenCreatedSchema,
   authenticatorKeySchema,
   enrolmentRequestSchema,
   loginRequestSchema,
   recoveryCodesSchema,
   tokenLoginRequestSchema,
-} from "../../base/schema/index.ts";
+} from "../../base/index.ts";
 import { viaRoute } from "../api/audit-state.ts";
 import { denyIfExpiring } from "../api/delegation.ts";
 import { commitFailed, failed, withCode } from "../api/failure.ts";

@@ -1,6 +1,6 @@
 // Decides which logins need a second factor, and whether a code is accepted (ADR 0057).
 
-import type { SecondFactorStep } from "../../base/schema/second-factor.ts";
+import type { SecondFactorStep } from "../../base/index.ts";
 
 /** A part of the user's record. */
 export interface SecondFactor {

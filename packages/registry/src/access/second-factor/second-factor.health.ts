@@ -1,8 +1,7 @@
 // Finds clients, such as a backup job, that still use a password which is no longer enough.
 
 import type { HealthCheck, Problem } from "@sampan/env/health";
-import type { CheckDeps } from "../../base/meta/health.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { type CheckDeps, withSnapshot } from "../../base/index.ts";
 import { findUserNames } from "../users/users.store.ts";
 import { readRefusals } from "./refusals.store.ts";
 

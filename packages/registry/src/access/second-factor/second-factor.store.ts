@@ -2,8 +2,7 @@
 
 import { type Env, ok, type Result } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
-import { createOutbox, type Outbox } from "../../base/events/outbox.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
+import { type CommitFailure, createOutbox, type Outbox, runTransaction } from "../../base/index.ts";
 import { deleteSavedLogins } from "../logins/access-tokens.store.ts";
 import { findUserById, putUser, type User } from "../users/users.store.ts";
 

@@ -1,15 +1,19 @@
 // The routes under /api/v2.0/users for the caller's own account, and for passwords.
 
 import type { XStatic } from "typebox/schema";
-import { mayInSystem, permissionsOfRole, repositoriesFor } from "../../base/core/rbac.ts";
-import { systemCatalogue } from "../../base/core/robot-permissions.ts";
-import type { ApiPasswordRequest, ApiPermission, ApiUser } from "../../base/schema/index.ts";
 import {
+  type ApiPasswordRequest,
+  type ApiPermission,
+  type ApiUser,
   arrayOf,
+  mayInSystem,
   passwordRequestSchema,
   permissionSchema,
+  permissionsOfRole,
+  repositoriesFor,
+  systemCatalogue,
   userSchema,
-} from "../../base/schema/index.ts";
+} from "../../base/index.ts";
 import { viaRoute } from "../api/audit-state.ts";
 import { findAsked } from "../api/authorization.ts";
 import { denyIfExpiringToken, denyTakeover } from "../api/delegation.ts";

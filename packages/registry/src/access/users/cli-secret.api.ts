@@ -2,8 +2,11 @@
 // read it again, so it is stored encrypted as well as hashed.
 
 import type { Result } from "@sampan/env";
-import type { CommitFailure } from "../../base/meta/outcome.ts";
-import { type ApiCliSecretRequest, cliSecretRequestSchema } from "../../base/schema/index.ts";
+import {
+  type ApiCliSecretRequest,
+  type CommitFailure,
+  cliSecretRequestSchema,
+} from "../../base/index.ts";
 import { viaRoute } from "../api/audit-state.ts";
 import { denyIfExpiring } from "../api/delegation.ts";
 import { authFailed, commitFailed, failed } from "../api/failure.ts";

@@ -1,7 +1,7 @@
 // Decides whether a directory entry is the one that an account belongs to. What Sampan can read of an
 // entry depends on the search account, so an account remembers every identifier that was ever readable.
 
-import { normalizeDn } from "../../base/core/distinguished-name.ts";
+import { normalizeDn } from "../../base/index.ts";
 
 /**
  * The identifiers that OpenLDAP, Active Directory, FreeIPA and 389 Directory Server assign. The

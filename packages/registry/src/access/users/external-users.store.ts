@@ -4,9 +4,12 @@
 import { isDeepStrictEqual } from "node:util";
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
-import { createOutbox } from "../../base/events/outbox.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
+import {
+  type CommitFailure,
+  createOutbox,
+  runTransaction,
+  withSnapshot,
+} from "../../base/index.ts";
 import {
   type EntryIdentity,
   isEntryOf,

@@ -2,8 +2,7 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { createOutbox } from "../../base/events/outbox.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
+import { type CommitFailure, createOutbox, runTransaction } from "../../base/index.ts";
 import { deleteSavedLogins } from "../logins/access-tokens.store.ts";
 import { changeEvent, findUser, isExternal, putUser, type User } from "./users.store.ts";
 

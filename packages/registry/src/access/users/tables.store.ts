@@ -2,9 +2,18 @@
 
 import type { Key } from "@sampan/kv/txn";
 import { computeDigest, type Digest } from "@sampan/oci/model";
-import { digest, fields, text, u32 } from "../../base/meta/key-formats.ts";
-import { empty, json, type Repair, type Table, table } from "../../base/meta/table.ts";
-import { findRow } from "../../base/meta/table-scans.ts";
+import {
+  digest,
+  empty,
+  fields,
+  findRow,
+  json,
+  type Repair,
+  type Table,
+  table,
+  text,
+  u32,
+} from "../../base/index.ts";
 import type { SecondFactor } from "../second-factor/second-factor.core.ts";
 import { type EntryIdentity, subjectsOf } from "./entry-identity.core.ts";
 import { skeletonsOf } from "./look-alike.core.ts";
@@ -23,7 +32,7 @@ export interface User {
   readonly admin: boolean;
   /** A disabled user cannot log in with any credential. */
   readonly disabled: boolean;
-  /** The algorithm, parameters, salt and hash, in the format of access/auth/passwords/passwords.ts. Never logged. */
+  /** The algorithm, parameters, salt and hash, in the format of passwords.ts. Never logged. */
   readonly passwordHash: string;
   /** Wall clock, milliseconds since the epoch. */
   readonly createdMs: number;

@@ -4,8 +4,7 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
-import { createOutbox } from "../../base/events/outbox.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
+import { type CommitFailure, createOutbox, runTransaction } from "../../base/index.ts";
 import { accessTokenKeys } from "../logins/access-tokens.store.ts";
 import { listMemberships } from "../members/members.store.ts";
 import { membershipKeys } from "../members/tables.store.ts";

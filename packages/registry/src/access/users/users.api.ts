@@ -3,27 +3,25 @@
 import { err, ok, type Result } from "@sampan/env";
 import type { Snapshot } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
-import type { SystemPermission } from "../../base/core/permission.ts";
-import { mayInSystem } from "../../base/core/rbac.ts";
-import type { CommitFailure } from "../../base/meta/outcome.ts";
-import { pathParams } from "../../base/schema/api.ts";
-import type {
-  ApiFoundUser,
-  ApiProfileRequest,
-  ApiUser,
-  ApiUserDisabledRequest,
-  ApiUserRequest,
-} from "../../base/schema/index.ts";
 import {
+  type ApiFoundUser,
+  type ApiProfileRequest,
+  type ApiUser,
+  type ApiUserDisabledRequest,
+  type ApiUserRequest,
   adminRequestSchema,
   arrayOf,
+  type CommitFailure,
   foundUserSchema,
+  isoTime,
+  mayInSystem,
+  pathParams,
   profileRequestSchema,
+  type SystemPermission,
   userDisabledRequestSchema,
   userRequestSchema,
   userSchema,
-} from "../../base/schema/index.ts";
-import { isoTime } from "../../base/schema/time.ts";
+} from "../../base/index.ts";
 import { viaRoute } from "../api/audit-state.ts";
 import { denyIfExpiring, denyIfExpiringToken } from "../api/delegation.ts";
 import { authFailed, commitFailed, failed, unauthorized } from "../api/failure.ts";

@@ -4,14 +4,21 @@
 import { isDeepStrictEqual } from "node:util";
 import { err, ok, type Result } from "@sampan/env";
 import type { Key, Reader, Snapshot, Store, Transaction } from "@sampan/kv/txn";
-import type { EventBody } from "../../base/events/event.ts";
-import { createOutbox } from "../../base/events/outbox.ts";
-import { idSequences, takeId } from "../../base/meta/imported-ids.store.ts";
-import { underAfter } from "../../base/meta/keys.ts";
-import { type Attempt, type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { readable } from "../../base/meta/record-bytes.ts";
-import { withNewFingerprint } from "../../base/meta/secret-fingerprint.ts";
-import { isSequenceNumber, lineUpForNumber, reserveNumber } from "../../base/meta/settings.ts";
+import {
+  type Attempt,
+  type CommitFailure,
+  createOutbox,
+  type EventBody,
+  idSequences,
+  isSequenceNumber,
+  lineUpForNumber,
+  readable,
+  reserveNumber,
+  runTransaction,
+  takeId,
+  underAfter,
+  withNewFingerprint,
+} from "../../base/index.ts";
 import {
   type CliSecret,
   type External,

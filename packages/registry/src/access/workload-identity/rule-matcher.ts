@@ -3,7 +3,7 @@
 
 import { type Env, err, ok, type Result } from "@sampan/env";
 import { decodeJwt } from "jose";
-import { createAddressGuard } from "../../base/http/address-guard.ts";
+import { createAddressGuard } from "../../base/index.ts";
 import type { NoMatch, RuleMatcher } from "../auth/robots/workload-login.ts";
 import { createIssuers, type IssuerFailure } from "../oidc/issuers.ts";
 import { type Claims, findMismatch } from "./rule.core.ts";

@@ -2,10 +2,13 @@
 
 import { createPublicKey, type webcrypto } from "node:crypto";
 import { err, ok, type Result } from "@sampan/env";
-import { wildcardProblem } from "../../base/core/pattern-check.ts";
-import { createAddressGuard, mayBeReachable } from "../../base/http/address-guard.ts";
-import type { ApiWorkloadRuleRequest } from "../../base/schema/index.ts";
-import { unsafeUrlReason } from "../../base/settings/values/issuer-url.core.ts";
+import {
+  type ApiWorkloadRuleRequest,
+  createAddressGuard,
+  mayBeReachable,
+  unsafeUrlReason,
+  wildcardProblem,
+} from "../../base/index.ts";
 import { tooBroadReason } from "./breadth.core.ts";
 import type { WorkloadRule } from "./rule.core.ts";
 

@@ -1,6 +1,6 @@
 // A workload identity rule, and whether a token's claims match it.
 
-import { isSameIssuer } from "../../base/settings/values/issuer-url.core.ts";
+import { isSameIssuer } from "../../base/index.ts";
 
 export type Claims = Readonly<Record<string, unknown>>;
 export type ClaimPatterns = Readonly<Record<string, readonly string[]>>;

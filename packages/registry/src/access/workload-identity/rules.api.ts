@@ -1,10 +1,14 @@
 // The routes of /api/v2.0/robots/{robot}/workload-identities. A rule is a way to log in as the
 // robot, so saving one needs the same permission as refreshing the robot's secret.
 
-import { pathParams } from "../../base/schema/api.ts";
-import type { ApiWorkloadRule } from "../../base/schema/index.ts";
-import { arrayOf, workloadRuleRequestSchema, workloadRuleSchema } from "../../base/schema/index.ts";
-import { isoTime } from "../../base/schema/time.ts";
+import {
+  type ApiWorkloadRule,
+  arrayOf,
+  isoTime,
+  pathParams,
+  workloadRuleRequestSchema,
+  workloadRuleSchema,
+} from "../../base/index.ts";
 import { viaRoute } from "../api/audit-state.ts";
 import { denyIfOutlived } from "../api/delegation.ts";
 import { commitFailed, failed } from "../api/failure.ts";

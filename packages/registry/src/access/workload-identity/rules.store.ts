@@ -2,8 +2,7 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
-import { createOutbox } from "../../base/events/outbox.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
+import { type CommitFailure, createOutbox, runTransaction } from "../../base/index.ts";
 import { findRobot, nameInSystem, type Robot } from "../robots/robots.store.ts";
 import { robotRecords } from "../robots/tables.store.ts";
 import type { WorkloadRule } from "./rule.core.ts";

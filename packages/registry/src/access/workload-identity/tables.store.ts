@@ -1,7 +1,6 @@
 // The workload identity rules of a robot are in one record, so that a login needs one read.
 
-import { u32 } from "../../base/meta/key-formats.ts";
-import { json, table } from "../../base/meta/table.ts";
+import { json, table, u32 } from "../../base/index.ts";
 import type { WorkloadRule } from "./rule.core.ts";
 
 /** The rules are sorted by name, and deleted with their robot. */

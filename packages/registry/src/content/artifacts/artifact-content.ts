@@ -4,7 +4,7 @@ import { type Env, errorCode, errorMessage } from "@sampan/env";
 import { StoreError } from "@sampan/kv/txn";
 import type { Descriptor, Digest } from "@sampan/oci/model";
 import { computeDigest, parseManifest } from "@sampan/oci/model";
-import { readBlobBody } from "../../base/blobs/whole-body.ts";
+import { readBlobBody } from "../../base/index.ts";
 import type { FoundBlob } from "../blobs/blob-links.ts";
 import { reportSuspect, type VerificationDeps } from "../damage/verification.ts";
 import { locateBlobs, readContents } from "../manifests/batch-lookups.ts";

@@ -2,17 +2,19 @@
 
 import type { Snapshot } from "@sampan/kv/txn";
 import { parseDigest, type RepositoryName } from "@sampan/oci/model";
-import { type Condition, comparatorOf, type Filtered, matcherOf } from "../../access/api/filter.ts";
 import {
+  type Condition,
+  comparatorOf,
+  type Filtered,
   type Listing,
+  matcherOf,
+  numberOf,
   type ScanRequest,
   scanBatch,
   scanMatching,
-} from "../../access/api/listing.ts";
-import { numberOf } from "../../access/api/number.ts";
-import { sortedPage } from "../../access/api/sorted-page.ts";
-import type { ModelFormat } from "../../base/core/model-format.ts";
-import type { RepositoryFilter } from "../../base/core/repository-limit.ts";
+  sortedPage,
+} from "../../access/index.ts";
+import type { ModelFormat, RepositoryFilter } from "../../base/index.ts";
 import { withoutGenerated } from "../manifests/lazy-copies.ts";
 import type { ManifestOf } from "../manifests/manifest-records.ts";
 import { readModelFormats } from "../manifests/model-formats.ts";

@@ -3,10 +3,7 @@
 
 import type { Range, Reader } from "@sampan/kv/txn";
 import type { RepositoryName, Tag } from "@sampan/oci/model";
-import type { ProjectName } from "../../base/core/project-name.ts";
-import { inProject } from "../../base/meta/keys.ts";
-import { oneSnapshot } from "../../base/meta/snapshot.ts";
-import type { Table } from "../../base/meta/table.ts";
+import { inProject, oneSnapshot, type ProjectName, type Table } from "../../base/index.ts";
 import { labelManifests, manifestLabels } from "../labels/tables.store.ts";
 import { pushTimeRows } from "../manifests/list-rows.ts";
 import {

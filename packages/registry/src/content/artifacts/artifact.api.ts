@@ -4,17 +4,17 @@ import type { IncomingHttpHeaders } from "node:http";
 import type { Snapshot } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import { mediaTypes } from "@sampan/oci/model";
-import { numberOf } from "../../access/api/number.ts";
-import type { Encoded } from "../../access/api/route.ts";
-import type { ModelFormat } from "../../base/core/model-format.ts";
+import { type Encoded, numberOf } from "../../access/index.ts";
 import {
   type ApiArtifact,
   type ApiTag,
   apiBase,
+  isoTime,
+  type ModelFormat,
   modelType,
   reportMediaTypes,
-} from "../../base/schema/index.ts";
-import { isoTime, timeOrZero } from "../../base/schema/time.ts";
+  timeOrZero,
+} from "../../base/index.ts";
 import { sbomTypes } from "../assessments/sbom-types.core.ts";
 import { readImmutableTags } from "../immutability/immutable-tags.store.ts";
 import { labelsOfArtifacts } from "../labels/artifact-labels.store.ts";

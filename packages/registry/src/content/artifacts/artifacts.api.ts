@@ -4,24 +4,42 @@ import { err, ok, type Result } from "@sampan/env";
 import type { Snapshot } from "@sampan/kv/txn";
 import { type Digest, parseDigest } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
-import { commitFailed, failed, tagImmutable, unauthorized } from "../../access/api/failure.ts";
-import { parseFilter } from "../../access/api/filter.ts";
-import { jsonList } from "../../access/api/json-list.ts";
-import { type Listing, listed, scanMatching } from "../../access/api/listing.ts";
-import { type PageQuery, pagedReply, pageQuery } from "../../access/api/paging.ts";
-import type { ApiReply, ApiRequest, Context, Encoded, ListReply } from "../../access/api/route.ts";
-import { projectIn, projectParams, read, reply, route } from "../../access/api/route.ts";
-import { type Page, sortedPage } from "../../access/api/sorted-page.ts";
-import { actorOf } from "../../access/auth/auth.ts";
+import {
+  type ApiReply,
+  type ApiRequest,
+  actorOf,
+  type Context,
+  commitFailed,
+  type Encoded,
+  failed,
+  jsonList,
+  type Listing,
+  type ListReply,
+  listed,
+  type Page,
+  type PageQuery,
+  pagedReply,
+  pageQuery,
+  parseFilter,
+  projectIn,
+  projectParams,
+  read,
+  reply,
+  route,
+  scanMatching,
+  sortedPage,
+  tagImmutable,
+  unauthorized,
+} from "../../access/index.ts";
 import {
   type ApiArtifact,
   type ApiPurged,
   arrayOf,
   artifactSchema,
-} from "../../base/schema/index.ts";
-import { purgedSchema } from "../../base/schema/trash.ts";
-import { storesNothing } from "../../base/settings/projects/virtual.core.ts";
-import { isReadOnly } from "../../base/settings/system/configuration.store.ts";
+  isReadOnly,
+  purgedSchema,
+  storesNothing,
+} from "../../base/index.ts";
 import type { FormatCache } from "../manifests/model-formats.ts";
 import type { Artifact } from "../manifests/push-times.ts";
 import { finishProjectDeletions, listDeletions } from "../repositories/repository-removal.ts";

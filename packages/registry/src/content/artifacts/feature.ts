@@ -1,9 +1,8 @@
 // Repositories, artifacts, tags and accessories in the management API.
 
 import type { Env } from "@sampan/env";
-import type { Feature } from "../../access/api/feature.ts";
-import { withDeps } from "../../access/api/route.ts";
-import type { BlobStore } from "../../base/blobs/blobs.ts";
+import { type Feature, withDeps } from "../../access/index.ts";
+import type { BlobStore } from "../../base/index.ts";
 import type { PullCheck } from "../distribution/pull-check.ts";
 import { createManifestKinds } from "../manifests/manifest-kinds.ts";
 import { createFormatCache } from "../manifests/model-formats.ts";

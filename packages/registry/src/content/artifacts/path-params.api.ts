@@ -7,12 +7,14 @@ import type { Reader } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import { parseReference, parseRepositoryName } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
-import { failed } from "../../access/api/failure.ts";
-import type { ApiReply, ApiRequest } from "../../access/api/route.ts";
-import { projectIn, projectParams } from "../../access/api/route.ts";
-import { pathParams } from "../../base/schema/api.ts";
-import type { Project } from "../../base/settings/projects/projects.store.ts";
-import { storesNothing } from "../../base/settings/projects/virtual.core.ts";
+import {
+  type ApiReply,
+  type ApiRequest,
+  failed,
+  projectIn,
+  projectParams,
+} from "../../access/index.ts";
+import { type Project, pathParams, storesNothing } from "../../base/index.ts";
 import { whyNoCopy } from "../lazy-pull/explanations.ts";
 import { findAnyManifest } from "../manifests/salvage.ts";
 import type { Repository } from "../repositories/repositories.ts";

@@ -1,14 +1,21 @@
 // Tells which pull policies an artifact violates. It runs the checks of a real pull, but counts no
 // pull and logs no violation.
 
-import type { ApiRequest, Context, ListReply } from "../../access/api/route.ts";
-import { projectIn, read, reply, route } from "../../access/api/route.ts";
+import {
+  type ApiRequest,
+  type Context,
+  type ListReply,
+  projectIn,
+  read,
+  reply,
+  route,
+} from "../../access/index.ts";
 import {
   type ApiPolicyViolation,
   arrayOf,
+  effectiveProject,
   policyViolationSchema,
-} from "../../base/schema/index.ts";
-import { effectiveProject } from "../../base/settings/policies/policy.store.ts";
+} from "../../base/index.ts";
 import type { PullCheck } from "../distribution/pull-check.ts";
 import { type Violation, violationsOf } from "../distribution/pull-policy.ts";
 import type { ManifestKinds } from "../manifests/manifest-kinds.ts";

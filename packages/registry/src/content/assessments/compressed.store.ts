@@ -5,8 +5,7 @@ import { promisify } from "node:util";
 import { deflateRaw, deflateRawSync, inflateRawSync } from "node:zlib";
 import { errorMessage, IoError } from "@sampan/env";
 import { ScanError } from "@sampan/scanner/model";
-import { decodeJson, encodeJson } from "../../base/meta/record-bytes.ts";
-import type { ValueFormat } from "../../base/meta/table.ts";
+import { decodeJson, encodeJson, type ValueFormat } from "../../base/index.ts";
 
 const recordVersion = 1;
 const mebibyte = 1024 * 1024;

@@ -1,8 +1,7 @@
 // The SBOM record of a manifest. It exists only while the repository has the manifest: a writer
 // locks the manifest link or reads the record, and the manifest's deletion removes it.
 
-import { byManifest } from "../../base/meta/key-formats.ts";
-import { json, table } from "../../base/meta/table.ts";
+import { byManifest, json, table } from "../../base/index.ts";
 import type { SbomRecord } from "./sbom-types.core.ts";
 
 export const sbomRecords = table({

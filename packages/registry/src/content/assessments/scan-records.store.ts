@@ -4,8 +4,7 @@
 import type { Transaction } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import type { LayerIndex } from "@sampan/scanner/layers";
-import { byManifest, digest, rising } from "../../base/meta/key-formats.ts";
-import { empty, json, type Repair, table } from "../../base/meta/table.ts";
+import { byManifest, digest, empty, json, type Repair, rising, table } from "../../base/index.ts";
 import type { ManifestOf } from "../manifests/manifest-records.ts";
 import { compressed } from "./compressed.store.ts";
 import type { MergedSummary, ReportedFinding, Scan, ScanStatus } from "./scan-types.core.ts";

@@ -1,7 +1,6 @@
 // The signature verdict of a manifest, which the manifest's deletion removes.
 
-import { byManifest } from "../../base/meta/key-formats.ts";
-import { json, table } from "../../base/meta/table.ts";
+import { byManifest, json, table } from "../../base/index.ts";
 import type { ImageVerdict } from "./verdict-types.core.ts";
 
 /** Only an image that has attachments has one. Without it, the signatures are verified again. */

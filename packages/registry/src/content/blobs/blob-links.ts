@@ -9,17 +9,20 @@ import type { Result } from "@sampan/env";
 import { assert, err, ok } from "@sampan/env";
 import type { Key, Range, Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import type { BlobLocation } from "../../base/blobs/blobs.ts";
-import { projectOf } from "../../base/core/project-name.ts";
-import { type GroupedWrite, runGrouped } from "../../base/meta/group-commit.ts";
-import { getGroups } from "../../base/meta/groups.ts";
-import { keyAfter } from "../../base/meta/keys.ts";
-import type { CommitFailure } from "../../base/meta/outcome.ts";
-import { runTransaction } from "../../base/meta/outcome.ts";
-import { readable } from "../../base/meta/record-bytes.ts";
-import type { RecordState } from "../../base/meta/record-state.ts";
-import { live } from "../../base/meta/record-state.ts";
-import { hasRows } from "../../base/meta/table-scans.ts";
+import {
+  type BlobLocation,
+  type CommitFailure,
+  type GroupedWrite,
+  getGroups,
+  hasRows,
+  keyAfter,
+  live,
+  projectOf,
+  type RecordState,
+  readable,
+  runGrouped,
+  runTransaction,
+} from "../../base/index.ts";
 import { addNewLink, addWork, type WorkItem } from "../gc/work-queue.ts";
 import { noteForJournal } from "../journal/notes.store.ts";
 import { admissionKeys, type ProjectUnknown, refusalIn } from "../project-admission.ts";

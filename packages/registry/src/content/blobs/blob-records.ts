@@ -2,12 +2,16 @@
 //
 //   version ‖ state ‖ size:varint ‖ location:text [‖ 01 if damaged]
 
-import type { BlobLocation } from "../../base/blobs/blobs.ts";
-import { digest } from "../../base/meta/key-formats.ts";
-import { RecordReader, RecordWriter } from "../../base/meta/record-bytes.ts";
-import type { RecordState } from "../../base/meta/record-state.ts";
-import { readState, writeState } from "../../base/meta/record-state.ts";
-import { table } from "../../base/meta/table.ts";
+import {
+  type BlobLocation,
+  digest,
+  RecordReader,
+  type RecordState,
+  RecordWriter,
+  readState,
+  table,
+  writeState,
+} from "../../base/index.ts";
 import { namedByUsers, pushOrDelete } from "../references.ts";
 
 const blobVersion = 1;

@@ -3,10 +3,7 @@
 import { forEachConcurrently } from "@sampan/env/async";
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { readable } from "../../base/meta/record-bytes.ts";
-import { scanPages } from "../../base/meta/scan-pages.ts";
-import { oneSnapshot } from "../../base/meta/snapshot.ts";
-import { hasRows } from "../../base/meta/table-scans.ts";
+import { hasRows, oneSnapshot, readable, scanPages } from "../../base/index.ts";
 import { blobLinks, referenceRows } from "../references.ts";
 import { type BlobOf, isNamed } from "./blob-links.ts";
 import { hasLeases } from "./layer-leases.ts";

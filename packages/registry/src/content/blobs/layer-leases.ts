@@ -4,14 +4,21 @@
 import { type Clock, ok, type Result } from "@sampan/env";
 import type { Entry, Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import { readAge } from "../../base/meta/ages/ages.ts";
-import { digest, fields, text, u32 } from "../../base/meta/key-formats.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { readable } from "../../base/meta/record-bytes.ts";
-import { scanPages } from "../../base/meta/scan-pages.ts";
-import { snapshotPerRead } from "../../base/meta/snapshot.ts";
-import { json, table } from "../../base/meta/table.ts";
-import { hasRows } from "../../base/meta/table-scans.ts";
+import {
+  type CommitFailure,
+  digest,
+  fields,
+  hasRows,
+  json,
+  readAge,
+  readable,
+  runTransaction,
+  scanPages,
+  snapshotPerRead,
+  table,
+  text,
+  u32,
+} from "../../base/index.ts";
 import { addWork } from "../gc/work-queue.ts";
 import { blobRecords } from "./blob-records.ts";
 

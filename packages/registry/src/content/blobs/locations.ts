@@ -6,10 +6,14 @@
 import { IoError } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import type { BlobLocation } from "../../base/blobs/blobs.ts";
-import { type KeyFormat, text } from "../../base/meta/key-formats.ts";
-import { RecordReader, RecordWriter } from "../../base/meta/record-bytes.ts";
-import { table } from "../../base/meta/table.ts";
+import {
+  type BlobLocation,
+  type KeyFormat,
+  RecordReader,
+  RecordWriter,
+  table,
+  text,
+} from "../../base/index.ts";
 
 const locationVersion = 1;
 

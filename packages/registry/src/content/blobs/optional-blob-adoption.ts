@@ -2,8 +2,7 @@
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { projectOf } from "../../base/core/project-name.ts";
-import { hasRows } from "../../base/meta/table-scans.ts";
+import { hasRows, projectOf } from "../../base/index.ts";
 import { awaitedBlobs } from "../gc/tables.ts";
 import { noteForJournal } from "../journal/notes.store.ts";
 import { manifestLinks } from "../manifests/manifest-records.ts";

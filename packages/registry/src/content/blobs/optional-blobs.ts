@@ -12,9 +12,7 @@
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { getGroups } from "../../base/meta/groups.ts";
-import { live } from "../../base/meta/record-state.ts";
-import { hasRows } from "../../base/meta/table-scans.ts";
+import { getGroups, hasRows, live } from "../../base/index.ts";
 import { awaitedBlobs } from "../gc/tables.ts";
 import type { ManifestOf } from "../manifests/manifest-records.ts";
 import { manifestLinks } from "../manifests/manifest-records.ts";

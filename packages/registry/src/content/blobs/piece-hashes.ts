@@ -5,11 +5,8 @@ import { createHash } from "node:crypto";
 import { assert, ok } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { type Digest, pieceHashesBytes } from "@sampan/oci/model";
-import { digest } from "../../base/meta/key-formats.ts";
+import { digest, raw, runTransaction, table } from "../../base/index.ts";
 
-import { runTransaction } from "../../base/meta/outcome.ts";
-import { table } from "../../base/meta/table.ts";
-import { raw } from "../../base/meta/value-formats.ts";
 import { blobRecords } from "./blob-records.ts";
 
 const version = Uint8Array.of(1);

@@ -2,9 +2,7 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { ignoreUnreadable } from "../../base/meta/record-bytes.ts";
-import { hasRows } from "../../base/meta/table-scans.ts";
-import { findProjectById } from "../../base/settings/projects/projects.store.ts";
+import { findProjectById, hasRows, ignoreUnreadable } from "../../base/index.ts";
 import { listBlobRepositories } from "../blobs/blob-links.ts";
 import { locateBlobs } from "../manifests/batch-lookups.ts";
 import { manifestOutlines } from "../manifests/content-records.ts";

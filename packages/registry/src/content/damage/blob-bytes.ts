@@ -2,7 +2,7 @@
 
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { snapshotPerRead } from "../../base/meta/snapshot.ts";
+import { snapshotPerRead } from "../../base/index.ts";
 import { blobRecords } from "../blobs/blob-records.ts";
 
 /** Each page has its own snapshot, so that a long sum does not hold back the store's GC. */

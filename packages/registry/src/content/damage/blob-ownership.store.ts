@@ -2,11 +2,15 @@
 
 import { err, errorCode, ok, type Result } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
-import type { BlobLocation } from "../../base/blobs/blobs.ts";
-import { checkBlobLocation } from "../../base/blobs/location.ts";
-import { type BlobOwnership, blobOwnership } from "../../base/meta/blob-ownership.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
+import {
+  type BlobLocation,
+  type BlobOwnership,
+  blobOwnership,
+  type CommitFailure,
+  checkBlobLocation,
+  runTransaction,
+  withSnapshot,
+} from "../../base/index.ts";
 import { locationOwners } from "../blobs/locations.ts";
 
 export function readBlobOwnership(store: Store): Promise<BlobOwnership> {

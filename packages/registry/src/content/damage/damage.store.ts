@@ -8,12 +8,16 @@ import type { Result } from "@sampan/env";
 import { assert, ok } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, Reference, RepositoryName } from "@sampan/oci/model";
-import type { BlobLocation } from "../../base/blobs/blobs.ts";
-import { readBatch } from "../../base/meta/batch.ts";
-import { single } from "../../base/meta/key-formats.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { readable } from "../../base/meta/record-bytes.ts";
-import { json, table } from "../../base/meta/table.ts";
+import {
+  type BlobLocation,
+  type CommitFailure,
+  json,
+  readable,
+  readBatch,
+  runTransaction,
+  single,
+  table,
+} from "../../base/index.ts";
 import { type BlobRecord, blobRecords } from "../blobs/blob-records.ts";
 import { locationOwners } from "../blobs/locations.ts";
 import { noteForJournal } from "../journal/notes.store.ts";

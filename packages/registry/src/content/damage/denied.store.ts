@@ -3,9 +3,7 @@
 
 import { ok } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
-import { single } from "../../base/meta/key-formats.ts";
-import { runTransaction } from "../../base/meta/outcome.ts";
-import { json, table } from "../../base/meta/table.ts";
+import { json, runTransaction, single, table } from "../../base/index.ts";
 
 /** One lifecycle rule can archive millions of objects. The store check lists them all. */
 const sampleMax = 16;

@@ -3,10 +3,7 @@
 
 import type { Key, Reader, Store } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { projectOf } from "../../base/core/project-name.ts";
-import { keyAfter } from "../../base/meta/keys.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { findProject } from "../../base/settings/projects/projects.store.ts";
+import { findProject, keyAfter, projectOf, withSnapshot } from "../../base/index.ts";
 import { manifestOutlines } from "../manifests/content-records.ts";
 import { manifestLinks } from "../manifests/manifest-records.ts";
 import { referenceRows } from "../references.ts";

@@ -2,9 +2,7 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { readEpoch } from "../../base/meta/epoch.ts";
-import { hasRows } from "../../base/meta/table-scans.ts";
-import { findProjectById } from "../../base/settings/projects/projects.store.ts";
+import { findProjectById, hasRows, readEpoch } from "../../base/index.ts";
 import { listBlobRepositories } from "../blobs/blob-links.ts";
 import { hasLeases } from "../blobs/layer-leases.ts";
 import { comparisons, hasPurgesLeft } from "../journal/lost-purges.store.ts";

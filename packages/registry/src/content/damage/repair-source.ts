@@ -1,7 +1,7 @@
 // A place that may have another copy of damaged content. A feature lists its own in `repairSources`.
 
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import type { BlobLocation } from "../../base/blobs/blobs.ts";
+import type { BlobLocation } from "../../base/index.ts";
 
 export interface WantedContent {
   readonly kind: "blob" | "manifest";

@@ -3,7 +3,7 @@
 
 import { IoError } from "@sampan/env";
 import { createDigester, digestAlgorithm, manifestBytesMax } from "@sampan/oci/model";
-import type { BlobStore } from "../../base/blobs/blobs.ts";
+import type { BlobStore } from "../../base/index.ts";
 import type { ManifestContent } from "../manifests/content-records.ts";
 import { replaceBlobContent, replaceManifestContent } from "./damage.store.ts";
 import type { StoredRecord } from "./stored.store.ts";

@@ -3,10 +3,13 @@
 import { ok } from "@sampan/env";
 import type { Entry, Key, Range, Reader, Store } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import type { BlobLocation } from "../../base/blobs/blobs.ts";
-import { keyAfter } from "../../base/meta/keys.ts";
-import { runTransaction } from "../../base/meta/outcome.ts";
-import { readable, unlessUnreadable } from "../../base/meta/record-bytes.ts";
+import {
+  type BlobLocation,
+  keyAfter,
+  readable,
+  runTransaction,
+  unlessUnreadable,
+} from "../../base/index.ts";
 import { blobRecords } from "../blobs/blob-records.ts";
 import { type ManifestContent, manifestContents } from "../manifests/content-records.ts";
 import { listDamagedManifests } from "./damage.store.ts";

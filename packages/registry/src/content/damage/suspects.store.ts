@@ -4,11 +4,15 @@
 
 import { type Env, errorMessage, ok } from "@sampan/env";
 import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
-import { single } from "../../base/meta/key-formats.ts";
-import { runTransaction } from "../../base/meta/outcome.ts";
-import { readable } from "../../base/meta/record-bytes.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { empty, json, table } from "../../base/meta/table.ts";
+import {
+  empty,
+  json,
+  readable,
+  runTransaction,
+  single,
+  table,
+  withSnapshot,
+} from "../../base/index.ts";
 
 const changedTogetherMax = 500;
 

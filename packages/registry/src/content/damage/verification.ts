@@ -11,10 +11,14 @@ import {
   digestAlgorithm,
 } from "@sampan/oci/model";
 import { isAccessDenied } from "@sampan/oci/objects";
-import type { BlobBody, BlobLocation, BlobStore } from "../../base/blobs/blobs.ts";
-import { streamBlobBody } from "../../base/blobs/body-stream.ts";
-import { readBlobBody } from "../../base/blobs/whole-body.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
+import {
+  type BlobBody,
+  type BlobLocation,
+  type BlobStore,
+  readBlobBody,
+  streamBlobBody,
+  withSnapshot,
+} from "../../base/index.ts";
 import { findLocations } from "../blobs/locations.ts";
 import { isSameCopy, markDamage } from "./damage.store.ts";
 import { noteDenied } from "./denied.store.ts";

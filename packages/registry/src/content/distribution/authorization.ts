@@ -1,8 +1,8 @@
 // Translates between /v2/ and the permission check.
 
 import { loginRequiredHeader } from "@sampan/oci/model";
-import type { AuthFailure, Caller } from "../../access/auth/auth.ts";
-import { errorCodeHeader } from "../../base/schema/error-codes.ts";
+import type { AuthFailure, Caller } from "../../access/index.ts";
+import { errorCodeHeader } from "../../base/index.ts";
 import type { DistributionContext } from "./context.ts";
 import { failureReply, type Reply, tryAgainReply } from "./reply.ts";
 import type { Call, DistributionRequest } from "./request.ts";

@@ -2,9 +2,7 @@
 // decision. Other clients must keep their 401, because containerd requests no token after a 403.
 
 import { isOllama, ollamaPullDenial } from "@sampan/oci/model";
-import { bearerChallenge } from "../../access/auth/challenge.ts";
-import { peekToken } from "../../access/auth/tokens/tokens.ts";
-import { parseAuthorization } from "../../access/auth/verification/credentials.ts";
+import { bearerChallenge, parseAuthorization, peekToken } from "../../access/index.ts";
 import type { Match } from "./matcher.ts";
 import { failureReply, type Reply, replyHeader } from "./reply.ts";
 import type { DistributionRequest } from "./request.ts";

@@ -3,9 +3,8 @@
 import type { Env } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import type { Auth } from "../../access/auth/auth.ts";
-import type { BlobStore } from "../../base/blobs/blobs.ts";
-import type { BlobCache } from "../../base/blobs/cache/cache.ts";
+import type { Auth } from "../../access/index.ts";
+import type { BlobCache, BlobStore } from "../../base/index.ts";
 import type { ManifestStat } from "../manifests/manifests.ts";
 import type { PullCounter } from "../pulls/pulls.job.ts";
 import type { ConcurrencyLimit, PerClientLimit } from "./concurrency-limit.ts";

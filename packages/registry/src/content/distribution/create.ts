@@ -5,16 +5,17 @@ import type { Env } from "@sampan/env";
 import { memoryBudget } from "@sampan/env/memory";
 import type { Store } from "@sampan/kv/txn";
 import type { Digest, DigestAlgorithm } from "@sampan/oci/model";
-import type { Auth } from "../../access/auth/auth.ts";
-import type { BlobBody, BlobStore } from "../../base/blobs/blobs.ts";
+import type { Auth } from "../../access/index.ts";
 import {
+  type BlobBody,
   type BlobCache,
   type BlobCacheOptions,
+  type BlobStore,
   createBlobCache,
-} from "../../base/blobs/cache/cache.ts";
-import { createCacheMetrics } from "../../base/blobs/cache/metrics.ts";
-import type { OriginOf } from "../../base/http/origin.ts";
-import type { RequestOutcomes } from "../../base/http/outcomes.ts";
+  createCacheMetrics,
+  type OriginOf,
+  type RequestOutcomes,
+} from "../../base/index.ts";
 import type { PullCounter } from "../pulls/pulls.job.ts";
 import type { OpenLocalRepository } from "../repositories/local-repository.ts";
 import { ConcurrencyLimit, PerClientLimit } from "./concurrency-limit.ts";

@@ -7,8 +7,7 @@
 import type { Env, Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import type { CommitFailure } from "../../base/meta/outcome.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { type CommitFailure, withSnapshot } from "../../base/index.ts";
 import {
   deletionNoticeMs,
   finishDeletion,

@@ -5,7 +5,8 @@ import { AssertionError, type Env, errorCode, errorMessage, IoError } from "@sam
 import { MemorySpentError } from "@sampan/env/memory";
 import { StoreError } from "@sampan/kv/txn";
 import { isOllamaDownload, parseRepositoryName } from "@sampan/oci/model";
-import type { Identity, Need, RepositoryAction } from "../../access/auth/auth.ts";
+import type { Identity, Need } from "../../access/index.ts";
+import type { RepositoryAction } from "../../base/index.ts";
 import { authFailure, callerOf } from "./authorization.ts";
 import { adaptRefusal } from "./client-refusals.ts";
 import type {

@@ -3,8 +3,7 @@
 import { errorCode } from "@sampan/env";
 import { parseDigest, parseRepositoryName, parseTag } from "@sampan/oci/model";
 import { isAccessDenied } from "@sampan/oci/objects";
-import { isUnreadable, readable } from "../../base/meta/record-bytes.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { isUnreadable, readable, withSnapshot } from "../../base/index.ts";
 import { blobRecords } from "../blobs/blob-records.ts";
 import { addSuspects, suspectAt } from "../damage/suspects.store.ts";
 import { isBrokenFile } from "../damage/verification.ts";

@@ -3,7 +3,7 @@
 // projects pay one lookup in memory. Hot path.
 
 import { mediaTypes, type ProbeMiss, probeHeader, type RepositoryName } from "@sampan/oci/model";
-import { projectOf } from "../../base/core/project-name.ts";
+import { projectOf } from "../../base/index.ts";
 import type {
   DistributionAuth,
   DistributionContext,

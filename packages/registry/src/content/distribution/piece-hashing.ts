@@ -6,9 +6,7 @@ import { Semaphore, SingleFlight, waitAtMost } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Store } from "@sampan/kv/txn";
 import type { Descriptor, Digest, Manifest } from "@sampan/oci/model";
-import type { BlobStore } from "../../base/blobs/blobs.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { isReadOnly } from "../../base/settings/system/configuration.store.ts";
+import { type BlobStore, isReadOnly, withSnapshot } from "../../base/index.ts";
 import { locateBlob } from "../blobs/blob-links.ts";
 import {
   findPieceHashes,

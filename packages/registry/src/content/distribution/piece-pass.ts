@@ -2,8 +2,7 @@
 
 import { IoError } from "@sampan/env";
 import { digestAlgorithm, digestHex, pieceBytes } from "@sampan/oci/model";
-import type { BlobBody } from "../../base/blobs/blobs.ts";
-import { streamBlobBody } from "../../base/blobs/body-stream.ts";
+import { type BlobBody, streamBlobBody } from "../../base/index.ts";
 import type { SizedBlob } from "../blobs/piece-hashes.ts";
 import { copyInto, newBuffer } from "./upload-buffers.ts";
 import type { HashPool } from "./uploads/hash-pool.ts";

@@ -4,12 +4,13 @@
 import type { Env } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Store } from "@sampan/kv/txn";
-import type { Auth } from "../../access/auth/auth.ts";
-import { revalidateMs } from "../../access/auth/verification/credential-cache.ts";
-import type { ProjectName } from "../../base/core/project-name.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { findEffectiveProject } from "../../base/settings/policies/policy.store.ts";
-import type { Project } from "../../base/settings/projects/projects.store.ts";
+import { type Auth, revalidateMs } from "../../access/index.ts";
+import {
+  findEffectiveProject,
+  type Project,
+  type ProjectName,
+  withSnapshot,
+} from "../../base/index.ts";
 
 /** Returns null for an unknown project, and a promise only while the project is being read. */
 export type ProjectCache<Value> = (name: ProjectName) => Value | null | Promise<Value | null>;

@@ -1,9 +1,9 @@
-// The interface through which a feature adds a check to the pull policy (content/distribution/pull-policy.ts).
+// The interface through which a feature adds a check to the pull policy (pull-policy.ts).
 
 import type { Snapshot } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import type { Identity } from "../../access/auth/identity.ts";
-import type { Project } from "../../base/settings/projects/projects.store.ts";
+import type { Identity } from "../../access/index.ts";
+import type { Project } from "../../base/index.ts";
 import type { ManifestKinds } from "../manifests/manifest-kinds.ts";
 import type { ManifestStat } from "../manifests/manifests.ts";
 

@@ -8,8 +8,7 @@ import {
   type RepositoryName,
   type Tag,
 } from "@sampan/oci/model";
-import type { BlobBody } from "../../base/blobs/blobs.ts";
-import { projectOf } from "../../base/core/project-name.ts";
+import { type BlobBody, projectOf } from "../../base/index.ts";
 import type { ProjectUnknown } from "../project-admission.ts";
 import { describeExcess, type QuotaExcess } from "../quotas/quota.core.ts";
 

@@ -3,8 +3,8 @@
 
 import type { IncomingHttpHeaders } from "node:http";
 import { probeHeader, type RepositoryName } from "@sampan/oci/model";
-import type { Identity } from "../../access/auth/auth.ts";
-import type { NoteUser } from "../../base/http/access-log.ts";
+import type { Identity } from "../../access/index.ts";
+import type { NoteUser } from "../../base/index.ts";
 
 export interface DistributionRequest {
   readonly method: string;

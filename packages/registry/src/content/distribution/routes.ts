@@ -1,7 +1,7 @@
 // The route table of /v2/: method, path, required permission and handler. The matcher, the metrics
 // and the tests all use it.
 
-import type { Identity } from "../../access/auth/auth.ts";
+import type { Identity } from "../../access/index.ts";
 import type { DistributionContext, RepositoryRoute, RouteBase } from "./context.ts";
 import { deleteBlob, getBlob } from "./endpoints/blobs.ts";
 import { getCatalog } from "./endpoints/catalog.ts";

@@ -1,9 +1,7 @@
 // The holds of running backups. While one exists, deleting a blob frees no space.
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
-import { text } from "../../base/meta/key-formats.ts";
-import { millisecondsOf } from "../../base/meta/snapshot.ts";
-import { json, table } from "../../base/meta/table.ts";
+import { json, millisecondsOf, table, text } from "../../base/index.ts";
 
 export const holdsMax = 16;
 

@@ -12,14 +12,20 @@ import { type Counter, type Env, errorMessage, trustedTime } from "@sampan/env";
 import { Mutex } from "@sampan/env/async";
 import type { Reader, Store } from "@sampan/kv/txn";
 import { transactionGoneMs } from "@sampan/kv/txn";
-import type { BlobStore } from "../../base/blobs/blobs.ts";
-import { bottom, fullScanMs, raiseFloor } from "../../base/events/sequencing.core.ts";
-import { isPaused } from "../../base/jobs/queues.ts";
-import { Ages } from "../../base/meta/ages/ages.ts";
-import { type Loop, loop, type Next } from "../../base/meta/loop.ts";
-import { isUnreadable } from "../../base/meta/record-bytes.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { isReadOnly } from "../../base/settings/system/configuration.store.ts";
+import {
+  Ages,
+  type BlobStore,
+  bottom,
+  fullScanMs,
+  isPaused,
+  isReadOnly,
+  isUnreadable,
+  type Loop,
+  loop,
+  type Next,
+  raiseFloor,
+  withSnapshot,
+} from "../../base/index.ts";
 import { resumeDeletion } from "../artifacts/deletion/artifact-removal.store.ts";
 import { listPendingDeletions } from "../artifacts/deletion/pending-deletions.store.ts";
 import { unlistedEntries } from "../trash/entries/records.store.ts";

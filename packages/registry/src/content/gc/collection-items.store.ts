@@ -4,9 +4,7 @@
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import { getGroups } from "../../base/meta/groups.ts";
-import { unlessUnreadable } from "../../base/meta/record-bytes.ts";
-import { hasRows } from "../../base/meta/table-scans.ts";
+import { getGroups, hasRows, unlessUnreadable } from "../../base/index.ts";
 import type { BlobOf } from "../blobs/blob-links.ts";
 import { type BlobRecord, blobRecords } from "../blobs/blob-records.ts";
 import { type BlobUses, readBlobUses } from "../blobs/blob-uses.ts";

@@ -9,10 +9,14 @@ import type { Result } from "@sampan/env";
 import { assert, ok } from "@sampan/env";
 import type { Store, Timestamp, Transaction } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import type { BlobLocation } from "../../base/blobs/blobs.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { live, type RecordState } from "../../base/meta/record-state.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
+import {
+  type BlobLocation,
+  type CommitFailure,
+  live,
+  type RecordState,
+  runTransaction,
+  withSnapshot,
+} from "../../base/index.ts";
 import { type BlobOf, putLink } from "../blobs/blob-links.ts";
 import { blobRecords } from "../blobs/blob-records.ts";
 import { isBlobNeeded, isNamedBy } from "../blobs/blob-uses.ts";

@@ -2,7 +2,7 @@
 // If a deletion fails or the process exits, the blob store's sweep removes the data later.
 
 import type { Clock, Timer } from "@sampan/env";
-import { type BlobLocation, type BlobStore, deletedTogetherMax } from "../../base/blobs/blobs.ts";
+import { type BlobLocation, type BlobStore, deletedTogetherMax } from "../../base/index.ts";
 
 /** The queue decouples transactions from deletions; its limit ensures that space is freed soon. */
 export const waitingMax = 1_024;

@@ -3,8 +3,8 @@
 import type { Env } from "@sampan/env";
 import { bindChecks } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
-import type { Feature } from "../../access/api/feature.ts";
-import type { BlobStore } from "../../base/blobs/blobs.ts";
+import type { Feature } from "../../access/index.ts";
+import type { BlobStore } from "../../base/index.ts";
 import { type CollectorOptions, createCollector } from "./collect.job.ts";
 import { createGarbageCollection } from "./garbage-collection.job.ts";
 import { gcRoutes } from "./gc.api.ts";

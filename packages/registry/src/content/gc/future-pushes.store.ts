@@ -4,9 +4,7 @@
 import { type Clock, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { Ages, isFuture } from "../../base/meta/ages/ages.ts";
-import { runTransaction } from "../../base/meta/outcome.ts";
-import { ignoreUnreadable } from "../../base/meta/record-bytes.ts";
+import { Ages, ignoreUnreadable, isFuture, runTransaction } from "../../base/index.ts";
 import { lastPushMs, putRepush } from "../manifests/repeated-pushes.ts";
 
 interface UntaggedPage {

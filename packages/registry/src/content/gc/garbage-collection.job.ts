@@ -4,11 +4,14 @@
 
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { JobContext, JobKind } from "../../base/jobs/job-kind.ts";
-import type { Attributes } from "../../base/jobs/records.store.ts";
-import { cutoffMs } from "../../base/meta/ages/ages.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { isReadOnly } from "../../base/settings/system/configuration.store.ts";
+import {
+  type Attributes,
+  cutoffMs,
+  isReadOnly,
+  type JobContext,
+  type JobKind,
+  withSnapshot,
+} from "../../base/index.ts";
 import { listOldestEntries } from "../trash/entries/search.store.ts";
 import type { Collector, Freed } from "./collect.job.ts";
 import { garbageCollection } from "./collect.job.ts";

@@ -1,8 +1,8 @@
 // Harbor's garbage collection API, which runs garbage-collection.job.ts.
 
 import { err, ok, type Result } from "@sampan/env";
-import { systemJobRoutes } from "../../access/api/system-job.ts";
-import type { Attributes } from "../../base/jobs/records.store.ts";
+import { systemJobRoutes } from "../../access/index.ts";
+import type { Attributes } from "../../base/index.ts";
 import { garbageCollection } from "./collect.job.ts";
 
 export const gcRoutes = systemJobRoutes({

@@ -2,10 +2,14 @@
 
 import { type HealthCheck, type Problem, roughDuration } from "@sampan/env/health";
 import type { Reader, Store } from "@sampan/kv/txn";
-import { isPaused } from "../../base/jobs/queues.ts";
-import { readReasonToWait, readReleasedMs } from "../../base/meta/hold.ts";
-import { millisecondsOf, withSnapshot } from "../../base/meta/snapshot.ts";
-import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
+import {
+  isPaused,
+  millisecondsOf,
+  readConfiguration,
+  readReasonToWait,
+  readReleasedMs,
+  withSnapshot,
+} from "../../base/index.ts";
 import { listHolds } from "./backup-holds.ts";
 import { garbageCollection } from "./collect.job.ts";
 import { listWork } from "./work-queue.ts";

@@ -5,9 +5,12 @@ import type { Result } from "@sampan/env";
 import { assert, ok } from "@sampan/env";
 import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import type { RecordState } from "../../base/meta/record-state.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
+import {
+  type CommitFailure,
+  type RecordState,
+  runTransaction,
+  withSnapshot,
+} from "../../base/index.ts";
 import { type BlobOf, isNamed, putLink } from "../blobs/blob-links.ts";
 import { type BlobRecord, blobRecords } from "../blobs/blob-records.ts";
 import { isBlobNeeded, isNamedBy } from "../blobs/blob-uses.ts";

@@ -2,23 +2,23 @@
 
 import type { Key, Timestamp } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import type { Cause } from "../../base/core/cause.ts";
 import {
   byManifest,
-  digest,
-  fields,
-  project,
-  repository,
-  u8,
-} from "../../base/meta/key-formats.ts";
-import {
+  type Cause,
   decodeJson,
+  digest,
+  empty,
   encodeJson,
+  fields,
+  json,
+  project,
   RecordReader,
   RecordWriter,
-} from "../../base/meta/record-bytes.ts";
-import { empty, json, table } from "../../base/meta/table.ts";
-import { varint } from "../../base/meta/value-formats.ts";
+  repository,
+  table,
+  u8,
+  varint,
+} from "../../base/index.ts";
 
 /** The manifest lists an optional blob that it does not hold yet (optional-blobs.ts). */
 export const awaitedBlobs = table({

@@ -4,7 +4,7 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { hasRows } from "../../base/meta/table-scans.ts";
+import { hasRows } from "../../base/index.ts";
 import { blobRecords } from "../blobs/blob-records.ts";
 import { heldBlobs } from "../blobs/manifest-blobs.ts";
 import { manifestOutlines } from "../manifests/content-records.ts";

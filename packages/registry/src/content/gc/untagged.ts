@@ -4,12 +4,17 @@
 import { type Env, errorMessage } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import type { Cause } from "../../base/core/cause.ts";
-import { FinalJobError } from "../../base/jobs/job-kind.ts";
-import { Ages, isFuture, readAge } from "../../base/meta/ages/ages.ts";
-import { ignoreUnreadable, isUnreadable } from "../../base/meta/record-bytes.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { isReadOnly } from "../../base/settings/system/configuration.store.ts";
+import {
+  Ages,
+  type Cause,
+  FinalJobError,
+  ignoreUnreadable,
+  isFuture,
+  isReadOnly,
+  isUnreadable,
+  readAge,
+  withSnapshot,
+} from "../../base/index.ts";
 import { deleteArtifact, immutableIn } from "../artifacts/deletion/artifact-removal.store.ts";
 import { planDeletion } from "../artifacts/deletion/dependants.store.ts";
 import { readImmutableTags } from "../immutability/immutable-tags.store.ts";

@@ -3,10 +3,13 @@
 import { type Env, ok } from "@sampan/env";
 import type { Key, Reader, Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import type { BlobStore } from "../../base/blobs/blobs.ts";
-import { cutoffMs, readAge } from "../../base/meta/ages/ages.ts";
-import { runTransaction } from "../../base/meta/outcome.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
+import {
+  type BlobStore,
+  cutoffMs,
+  readAge,
+  runTransaction,
+  withSnapshot,
+} from "../../base/index.ts";
 import { isBlobNeeded } from "../blobs/blob-uses.ts";
 import type { Reclaimable } from "../damage/reclaimable.ts";
 import { listUploadsOlder, type UploadPage } from "../uploads/uploads.ts";

@@ -9,10 +9,16 @@
 
 import type { Entry, Range, Reader, ScanOptions, Timestamp, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { fields, oneOf, u64 } from "../../base/meta/key-formats.ts";
-import { keyAfter } from "../../base/meta/keys.ts";
-import { RecordReader, RecordWriter, readable } from "../../base/meta/record-bytes.ts";
-import { table } from "../../base/meta/table.ts";
+import {
+  fields,
+  keyAfter,
+  oneOf,
+  RecordReader,
+  RecordWriter,
+  readable,
+  table,
+  u64,
+} from "../../base/index.ts";
 import type { CollectableKind } from "./collection.core.ts";
 
 const workVersion = 1;

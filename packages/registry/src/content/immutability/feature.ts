@@ -1,6 +1,6 @@
 // Rules that protect tags from being moved or deleted.
 
-import type { Feature } from "../../access/api/feature.ts";
+import type { Feature } from "../../access/index.ts";
 import { immutableRoutes } from "./immutable.api.ts";
 
 export function createImmutabilityFeature(): Feature {

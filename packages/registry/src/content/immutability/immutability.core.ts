@@ -3,9 +3,12 @@
 // tag is always allowed.
 
 import type { RepositoryName, Tag } from "@sampan/oci/model";
-import type { Selector } from "../../base/core/doublestar.ts";
-import { type Matcher, parseSelector } from "../../base/core/selector.ts";
-import type { ImmutableRule } from "../../base/settings/policies/rules.core.ts";
+import {
+  type ImmutableRule,
+  type Matcher,
+  parseSelector,
+  type Selector,
+} from "../../base/index.ts";
 
 /** Per project, as in Harbor. */
 export const immutableRulesMax = 15;

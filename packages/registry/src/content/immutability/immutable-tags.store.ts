@@ -8,19 +8,28 @@
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import { type ProjectName, projectOf } from "../../base/core/project-name.ts";
-import { createOutbox } from "../../base/events/outbox.ts";
-import { idSequences, takeId } from "../../base/meta/imported-ids.store.ts";
-import { project as projectKey } from "../../base/meta/key-formats.ts";
-import { type Attempt, type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { scanPages } from "../../base/meta/scan-pages.ts";
-import { lineUpForNumber, nextNumber } from "../../base/meta/settings.ts";
-import { oneSnapshot } from "../../base/meta/snapshot.ts";
-import { json, table } from "../../base/meta/table.ts";
-import { policyMinimums } from "../../base/settings/policies/policy.store.ts";
-import { allTagsRule, type ImmutableRule } from "../../base/settings/policies/rules.core.ts";
-import { findProject } from "../../base/settings/projects/projects.store.ts";
-import { projectRecords } from "../../base/settings/projects/tables.store.ts";
+import {
+  type Attempt,
+  allTagsRule,
+  type CommitFailure,
+  createOutbox,
+  findProject,
+  type ImmutableRule,
+  idSequences,
+  json,
+  lineUpForNumber,
+  nextNumber,
+  oneSnapshot,
+  type ProjectName,
+  policyMinimums,
+  project as projectKey,
+  projectOf,
+  projectRecords,
+  runTransaction,
+  scanPages,
+  table,
+  takeId,
+} from "../../base/index.ts";
 import { tagRecords } from "../manifests/manifest-records.ts";
 import { subjectOfTag } from "../tags/accessory-tags.ts";
 import { manifestTags } from "../tags/tag-times.ts";

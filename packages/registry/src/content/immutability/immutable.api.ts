@@ -2,19 +2,35 @@
 
 import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
-import { viaRoute } from "../../access/api/audit-state.ts";
-import { commitFailed, failed } from "../../access/api/failure.ts";
-import { pagedReply, pageOf, pageQuery } from "../../access/api/paging.ts";
-import type { ApiReply, ApiRequest, Audit, Context } from "../../access/api/route.ts";
-import { projectIn, projectParams, read, reply, route } from "../../access/api/route.ts";
-import { actorOf } from "../../access/auth/auth.ts";
-import type { Selector } from "../../base/core/doublestar.ts";
-import type { CommitFailure } from "../../base/meta/outcome.ts";
-import { pathParams } from "../../base/schema/api.ts";
-import type { ApiImmutableRule, ApiSelector } from "../../base/schema/index.ts";
-import { arrayOf, immutableRuleSchema } from "../../base/schema/index.ts";
-import type { ImmutableRule } from "../../base/settings/policies/rules.core.ts";
-import { storesNothing } from "../../base/settings/projects/virtual.core.ts";
+import {
+  type ApiReply,
+  type ApiRequest,
+  type Audit,
+  actorOf,
+  type Context,
+  commitFailed,
+  failed,
+  pagedReply,
+  pageOf,
+  pageQuery,
+  projectIn,
+  projectParams,
+  read,
+  reply,
+  route,
+  viaRoute,
+} from "../../access/index.ts";
+import {
+  type ApiImmutableRule,
+  type ApiSelector,
+  arrayOf,
+  type CommitFailure,
+  type ImmutableRule,
+  immutableRuleSchema,
+  pathParams,
+  type Selector,
+  storesNothing,
+} from "../../base/index.ts";
 import { findRuleProblem, hasSameSelectors } from "../tags/rule-matches.ts";
 import { immutableRulesMax, selectorsOf } from "./immutability.core.ts";
 import type { ImmutableRuleFailure } from "./immutable-tags.store.ts";

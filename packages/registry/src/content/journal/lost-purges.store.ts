@@ -1,7 +1,6 @@
 // The purges that lost commits have undone and that recovery repeats. No backup has these records.
 
-import { byManifest, single } from "../../base/meta/key-formats.ts";
-import { json, table } from "../../base/meta/table.ts";
+import { byManifest, json, single, table } from "../../base/index.ts";
 
 /**
  * Where the store stood when an epoch began. A run takes its number after it has read its events, and

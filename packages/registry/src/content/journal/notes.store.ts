@@ -1,9 +1,7 @@
 // Tells the journal about a change that causes no event. The writer deletes the notes that it has read.
 
 import type { Transaction } from "@sampan/kv/txn";
-import type { ProjectName } from "../../base/core/project-name.ts";
-import { fields, text, u64 } from "../../base/meta/key-formats.ts";
-import { json, table } from "../../base/meta/table.ts";
+import { fields, json, type ProjectName, table, text, u64 } from "../../base/index.ts";
 import { type Ending, type Subject, subjectKey } from "./subjects.core.ts";
 
 /** A note about a blob also covers the manifests with its digest, in all repositories. */

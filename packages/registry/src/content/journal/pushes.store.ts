@@ -1,7 +1,7 @@
 // Keeps a lost purge from being repeated on an image that has been pushed again.
 
 import type { Transaction } from "@sampan/kv/txn";
-import { readable } from "../../base/meta/record-bytes.ts";
+import { readable } from "../../base/index.ts";
 import { manifestOutlines } from "../manifests/content-records.ts";
 import type { ManifestOf } from "../manifests/manifest-records.ts";
 import type { WithOrigin } from "../manifests/push-origin.ts";

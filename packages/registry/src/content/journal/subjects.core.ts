@@ -1,7 +1,7 @@
 // The objects that the journal describes.
 
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import type { ProjectIdentity, ProjectName } from "../../base/core/project-name.ts";
+import type { ProjectIdentity, ProjectName } from "../../base/index.ts";
 
 /** The last deletion or purge of a manifest in one project. */
 export interface Ending extends ProjectIdentity {

@@ -1,12 +1,17 @@
 // The routes that add a label to an artifact and remove it.
 
-import { commitFailed, failed } from "../../access/api/failure.ts";
-import type { ApiReply, ApiRequest, Context } from "../../access/api/route.ts";
-import { read, reply, route } from "../../access/api/route.ts";
-import { actorOf } from "../../access/auth/auth.ts";
-import type { CommitFailure } from "../../base/meta/outcome.ts";
-import { pathParams } from "../../base/schema/api.ts";
-import { labelRequestSchema } from "../../base/schema/index.ts";
+import {
+  type ApiReply,
+  type ApiRequest,
+  actorOf,
+  type Context,
+  commitFailed,
+  failed,
+  read,
+  reply,
+  route,
+} from "../../access/index.ts";
+import { type CommitFailure, labelRequestSchema, pathParams } from "../../base/index.ts";
 import type { ArtifactParams } from "../artifacts/path-params.api.ts";
 import { artifactAt, artifactParams, artifactPath } from "../artifacts/path-params.api.ts";
 import type { ArtifactLabelFailure } from "./artifact-labels.store.ts";

@@ -4,9 +4,7 @@
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { projectOf } from "../../base/core/project-name.ts";
-import { createOutbox } from "../../base/events/outbox.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
+import { type CommitFailure, createOutbox, projectOf, runTransaction } from "../../base/index.ts";
 import { type ManifestOf, manifestLinks } from "../manifests/manifest-records.ts";
 import { findLabel, findLabels, type Label } from "./labels.store.ts";
 import {

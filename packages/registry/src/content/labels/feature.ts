@@ -1,7 +1,6 @@
 // Labels, and their assignment to artifacts.
 
-import type { Feature } from "../../access/api/feature.ts";
-import { withDeps } from "../../access/api/route.ts";
+import { type Feature, withDeps } from "../../access/index.ts";
 import { artifactLabelRoutes } from "./artifact-labels.api.ts";
 import { type LabelDeps, labelRoutes } from "./labels.api.ts";
 

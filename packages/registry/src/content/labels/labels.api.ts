@@ -5,26 +5,41 @@ import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
-import { viaRoute } from "../../access/api/audit-state.ts";
-import { authorize } from "../../access/api/authorization.ts";
-import { commitFailed, failed, unauthorized } from "../../access/api/failure.ts";
 import {
+  type ApiReply,
+  type ApiRequest,
+  type Audit,
+  actorOf,
+  authorize,
+  type Context,
+  commitFailed,
   comparatorOf,
   containsIgnoringCase,
+  failed,
+  type ListReply,
   matches,
+  pagedReply,
+  pageOf,
+  pageQuery,
   parseFilter,
-} from "../../access/api/filter.ts";
-import { pagedReply, pageOf, pageQuery } from "../../access/api/paging.ts";
-import type { ApiReply, ApiRequest, Audit, Context, ListReply } from "../../access/api/route.ts";
-import { read, reply, route } from "../../access/api/route.ts";
-import { actorOf } from "../../access/auth/auth.ts";
-import type { Action } from "../../base/core/permission.ts";
-import type { CommitFailure } from "../../base/meta/outcome.ts";
-import { pathParams } from "../../base/schema/api.ts";
-import type { ApiLabel, ApiLabelRequest } from "../../base/schema/index.ts";
-import { arrayOf, labelRequestSchema, labelSchema } from "../../base/schema/index.ts";
-import { isoTime } from "../../base/schema/time.ts";
-import type { Project } from "../../base/settings/projects/projects.store.ts";
+  read,
+  reply,
+  route,
+  unauthorized,
+  viaRoute,
+} from "../../access/index.ts";
+import {
+  type Action,
+  type ApiLabel,
+  type ApiLabelRequest,
+  arrayOf,
+  type CommitFailure,
+  isoTime,
+  labelRequestSchema,
+  labelSchema,
+  type Project,
+  pathParams,
+} from "../../base/index.ts";
 import type { Label, LabelFields, LabelProject } from "./labels.store.ts";
 import {
   changeLabel,

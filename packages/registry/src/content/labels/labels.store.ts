@@ -6,14 +6,20 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
-import type { Actor } from "../../base/events/actor.ts";
-import { createOutbox } from "../../base/events/outbox.ts";
-import { idSequences, takeId } from "../../base/meta/imported-ids.store.ts";
-import { type Attempt, type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { readable } from "../../base/meta/record-bytes.ts";
-import { isSequenceNumber, lineUpForNumber } from "../../base/meta/settings.ts";
-import { findProject } from "../../base/settings/projects/projects.store.ts";
-import { projectRecords } from "../../base/settings/projects/tables.store.ts";
+import {
+  type Actor,
+  type Attempt,
+  type CommitFailure,
+  createOutbox,
+  findProject,
+  idSequences,
+  isSequenceNumber,
+  lineUpForNumber,
+  projectRecords,
+  readable,
+  runTransaction,
+  takeId,
+} from "../../base/index.ts";
 import { noteLabelForJournal } from "../journal/notes.store.ts";
 import {
   deleteAssignment,

@@ -1,12 +1,22 @@
 // The records of labels. An assignment has two rows, one under the manifest and one under the label.
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
-import type { ProjectName } from "../../base/core/project-name.ts";
-import { digest, fields, repository, text, u32 } from "../../base/meta/key-formats.ts";
-import { keyAfter } from "../../base/meta/keys.ts";
-import { empty, json, type Owners, type Table, table } from "../../base/meta/table.ts";
-import { findRow } from "../../base/meta/table-scans.ts";
-import { projectIds } from "../../base/settings/projects/tables.store.ts";
+import {
+  digest,
+  empty,
+  fields,
+  findRow,
+  json,
+  keyAfter,
+  type Owners,
+  type ProjectName,
+  projectIds,
+  repository,
+  type Table,
+  table,
+  text,
+  u32,
+} from "../../base/index.ts";
 
 export interface Label {
   readonly id: number;

@@ -5,10 +5,16 @@
 import { AssertionError, type Env, errorMessage } from "@sampan/env";
 import { unlessAborted } from "@sampan/env/async";
 import { type Digest, type RepositoryName, requiredBlobs } from "@sampan/oci/model";
-import { FinalJobError, type JobKind, JobPostponed } from "../../base/jobs/job-kind.ts";
-import { jobExecutions, jobLeases, jobTasks } from "../../base/jobs/records.store.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { isReadOnly } from "../../base/settings/system/configuration.store.ts";
+import {
+  FinalJobError,
+  isReadOnly,
+  type JobKind,
+  JobPostponed,
+  jobExecutions,
+  jobLeases,
+  jobTasks,
+  withSnapshot,
+} from "../../base/index.ts";
 import { deleteBlob } from "../blobs/blob-links.ts";
 import { putManifest } from "../manifests/manifest-push.ts";
 import { type ConversionRecord, conversionRecords } from "./conversions.store.ts";

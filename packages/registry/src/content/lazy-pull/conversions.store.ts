@@ -1,8 +1,7 @@
 // The request to convert a manifest. It exists from the request until the copy is attached, or as long as
 // the original if it has something to report. Its state is that of its task, which it outlives.
 
-import { byManifest } from "../../base/meta/key-formats.ts";
-import { json, table } from "../../base/meta/table.ts";
+import { byManifest, json, table } from "../../base/index.ts";
 
 export interface ConversionRecord {
   readonly task: number;

@@ -17,9 +17,7 @@ import {
   isManifestMediaType,
   parseManifest,
 } from "@sampan/oci/model";
-import { readBlobBody } from "../../base/blobs/whole-body.ts";
-import { FinalJobError } from "../../base/jobs/job-kind.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { FinalJobError, readBlobBody, withSnapshot } from "../../base/index.ts";
 import { findBlob } from "../blobs/blob-links.ts";
 import { reportSuspect } from "../damage/verification.ts";
 import { findCopy, findOrigin } from "../manifests/lazy-copies.ts";

@@ -2,10 +2,7 @@
 
 import type { Reader, Store } from "@sampan/kv/txn";
 import { parseTag, type RepositoryName, type Tag } from "@sampan/oci/model";
-import { projectOf } from "../../base/core/project-name.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { projectSetting } from "../../base/schema/project-settings.ts";
-import { findProject } from "../../base/settings/projects/projects.store.ts";
+import { findProject, projectOf, projectSetting, withSnapshot } from "../../base/index.ts";
 import { projectHasCopies } from "../manifests/lazy-copies.ts";
 import { tagRecords } from "../manifests/manifest-records.ts";
 import { baseTagOf, resolveLazyTag } from "../tags/lazy-tags.ts";

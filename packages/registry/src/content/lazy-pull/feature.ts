@@ -2,8 +2,7 @@
 
 import type { Env } from "@sampan/env";
 import { bindChecks } from "@sampan/env/health";
-import { dailySweep, loop } from "../../base/meta/loop.ts";
-import { isReadOnly } from "../../base/settings/system/configuration.store.ts";
+import { dailySweep, isReadOnly, loop } from "../../base/index.ts";
 import { expireLeases } from "../blobs/layer-leases.ts";
 import type { ContentFeature } from "../content-feature.ts";
 import { createConversionJobs } from "./conversion.job.ts";

@@ -3,9 +3,7 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import { projectOf } from "../../base/core/project-name.ts";
-import { oneSnapshot } from "../../base/meta/snapshot.ts";
-import { findProject } from "../../base/settings/projects/projects.store.ts";
+import { findProject, oneSnapshot, projectOf } from "../../base/index.ts";
 import type { BlobOf, FoundBlob } from "../blobs/blob-links.ts";
 import { type LayerLease, layerLeases } from "../blobs/layer-leases.ts";
 import { locateBlobs } from "../manifests/batch-lookups.ts";

@@ -4,8 +4,7 @@
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { LayerConversion } from "@sampan/oci/layers";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { digest } from "../../base/meta/key-formats.ts";
-import { json, table } from "../../base/meta/table.ts";
+import { digest, json, table } from "../../base/index.ts";
 import { blobRecords } from "../blobs/blob-records.ts";
 
 /** The run that is converting the layer. It counts only while that run has its task's lease. */

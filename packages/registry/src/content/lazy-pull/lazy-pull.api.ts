@@ -5,19 +5,28 @@ import { err, ok, type Result } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
 import { parseDigest, parseRepositoryName, type RepositoryName, type Tag } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
-import { commitFailed, failed } from "../../access/api/failure.ts";
-import type { ApiReply, ApiRequest, Context } from "../../access/api/route.ts";
-import { projectIn, projectParams, read, reply, route } from "../../access/api/route.ts";
-import { requestActor } from "../../access/api/system-job.ts";
-import { projectOf } from "../../base/core/project-name.ts";
-import { createOutbox } from "../../base/events/outbox.ts";
-import { inProject } from "../../base/meta/keys.ts";
-import { runTransaction } from "../../base/meta/outcome.ts";
+import {
+  type ApiReply,
+  type ApiRequest,
+  type Context,
+  commitFailed,
+  failed,
+  projectIn,
+  projectParams,
+  read,
+  reply,
+  requestActor,
+  route,
+} from "../../access/index.ts";
 import {
   type ApiLazyPullBatch,
+  createOutbox,
+  inProject,
   lazyPullBatchSchema,
   lazyPullSchema,
-} from "../../base/schema/index.ts";
+  projectOf,
+  runTransaction,
+} from "../../base/index.ts";
 import {
   type ArtifactParams,
   artifactAt,

@@ -1,7 +1,7 @@
 // Which projects and artifacts can have eStargz copies.
 
 import { mediaTypes } from "@sampan/oci/model";
-import { noCopiesInProxy } from "../../base/settings/projects/project-metadata.api.ts";
+import { noCopiesInProxy } from "../../base/index.ts";
 
 export const conversionJobName = "ESTARGZ_CONVERSION";
 

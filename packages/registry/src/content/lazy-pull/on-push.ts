@@ -2,11 +2,13 @@
 // `lazy_pull`.
 
 import type { Env } from "@sampan/env";
-import { projectOf } from "../../base/core/project-name.ts";
-import type { EventConsumer } from "../../base/events/consumer.ts";
-import { ignoreUnreadable } from "../../base/meta/record-bytes.ts";
-import { projectSetting } from "../../base/schema/project-settings.ts";
-import { findProject } from "../../base/settings/projects/projects.store.ts";
+import {
+  type EventConsumer,
+  findProject,
+  ignoreUnreadable,
+  projectOf,
+  projectSetting,
+} from "../../base/index.ts";
 import { isImageTag, requestConversion } from "./requests.ts";
 
 /** Converts what gets a tag. The children of an index arrive without one, and are converted with it. */

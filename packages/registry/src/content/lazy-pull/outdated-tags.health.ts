@@ -3,12 +3,14 @@
 import type { Clock } from "@sampan/env";
 import type { HealthCheck, Problem } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
-import { projectOf } from "../../base/core/project-name.ts";
-import type { EventConsumer } from "../../base/events/consumer.ts";
-import { ignoreUnreadable } from "../../base/meta/record-bytes.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { projectSetting } from "../../base/schema/project-settings.ts";
-import { findProjects } from "../../base/settings/projects/projects.store.ts";
+import {
+  type EventConsumer,
+  findProjects,
+  ignoreUnreadable,
+  projectOf,
+  projectSetting,
+  withSnapshot,
+} from "../../base/index.ts";
 import { findOutdatedTags } from "./outdated-tags.job.ts";
 import { addOutdatedTag, listOutdatedTags } from "./outdated-tags.store.ts";
 

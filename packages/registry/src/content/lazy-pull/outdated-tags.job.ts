@@ -6,10 +6,14 @@
 import { type Env, IoError } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { Tag } from "@sampan/oci/model";
-import { FinalJobError, type JobKind, JobPostponed } from "../../base/jobs/job-kind.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { findProjectById } from "../../base/settings/projects/projects.store.ts";
-import { isReadOnly } from "../../base/settings/system/configuration.store.ts";
+import {
+  FinalJobError,
+  findProjectById,
+  isReadOnly,
+  type JobKind,
+  JobPostponed,
+  withSnapshot,
+} from "../../base/index.ts";
 import type { ManifestOf } from "../manifests/manifest-records.ts";
 import { deleteTagUnless } from "../manifests/manifest-removal.ts";
 import { recentStates } from "../tag-history/past-states.store.ts";

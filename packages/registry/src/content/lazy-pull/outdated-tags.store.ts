@@ -3,8 +3,7 @@
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Tag } from "@sampan/oci/model";
-import { single } from "../../base/meta/key-formats.ts";
-import { json, table } from "../../base/meta/table.ts";
+import { json, single, table } from "../../base/index.ts";
 import type { ManifestOf } from "../manifests/manifest-records.ts";
 
 /** Beyond this, the oldest entry is dropped. The next push of its `TAG` adds it again. */

@@ -8,7 +8,7 @@ import type { ImageLayer, LayerConversion, Replacement } from "@sampan/oci/layer
 import { convertLayer, layerKey, planImage, rewriteImage, rewriteIndex } from "@sampan/oci/layers";
 import { type Digest, type ImageIndex, parseManifest } from "@sampan/oci/model";
 import type { RemoteRepository } from "@sampan/oci/remote";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { withSnapshot } from "../../base/index.ts";
 import { listReferringManifests } from "../damage/references.store.ts";
 import type { RepairSource, WantedContent } from "../damage/repair-source.ts";
 import { findCopy, findOrigin } from "../manifests/lazy-copies.ts";

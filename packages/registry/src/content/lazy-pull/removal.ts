@@ -3,11 +3,14 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { Actor } from "../../base/events/actor.ts";
-import { stopAll } from "../../base/jobs/executions.ts";
-import { jobTasks } from "../../base/jobs/records.store.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
+import {
+  type Actor,
+  type CommitFailure,
+  jobTasks,
+  runTransaction,
+  stopAll,
+  withSnapshot,
+} from "../../base/index.ts";
 import { deleteArtifact } from "../artifacts/deletion/artifact-removal.store.ts";
 import { hasAccessories } from "../artifacts/deletion/dependants.store.ts";
 import { hasTag } from "../manifests/artifact-visibility.ts";

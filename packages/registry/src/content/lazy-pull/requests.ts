@@ -2,15 +2,19 @@
 
 import type { Transaction } from "@sampan/kv/txn";
 import type { Tag } from "@sampan/oci/model";
-import { projectOf } from "../../base/core/project-name.ts";
-import type { Actor } from "../../base/events/actor.ts";
-import { addExecution, stopAll } from "../../base/jobs/executions.ts";
-import { isFinal } from "../../base/jobs/jobs.core.ts";
-import { jobTasks, type Trigger } from "../../base/jobs/records.store.ts";
-import { readBatch } from "../../base/meta/batch.ts";
-import { ignoreUnreadable } from "../../base/meta/record-bytes.ts";
-import { lazyTagSuffix } from "../../base/schema/lazy-pull.ts";
-import { findProject } from "../../base/settings/projects/projects.store.ts";
+import {
+  type Actor,
+  addExecution,
+  findProject,
+  ignoreUnreadable,
+  isFinal,
+  jobTasks,
+  lazyTagSuffix,
+  projectOf,
+  readBatch,
+  stopAll,
+  type Trigger,
+} from "../../base/index.ts";
 import { manifestOutlines } from "../manifests/content-records.ts";
 import { findCopy, findOrigin } from "../manifests/lazy-copies.ts";
 import {

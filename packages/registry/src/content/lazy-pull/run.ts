@@ -5,12 +5,16 @@ import { type Env, errorMessage, IoError, ok } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
 import type { convertLayer } from "@sampan/oci/layers";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import type { BlobStore, BlobUpload } from "../../base/blobs/blobs.ts";
-import { FinalJobError, JobPostponed } from "../../base/jobs/job-kind.ts";
-import type { JobLog } from "../../base/jobs/job-log.ts";
-import { runTransaction } from "../../base/meta/outcome.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
+import {
+  type BlobStore,
+  type BlobUpload,
+  FinalJobError,
+  type JobLog,
+  JobPostponed,
+  readConfiguration,
+  runTransaction,
+  withSnapshot,
+} from "../../base/index.ts";
 import { commitBlob } from "../blobs/blob-links.ts";
 import { describeExcess, type QuotaExcess } from "../quotas/quota.core.ts";
 import { noteRefusal } from "../quotas/quotas.store.ts";

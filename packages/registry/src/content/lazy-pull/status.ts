@@ -2,8 +2,7 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { jobTasks } from "../../base/jobs/records.store.ts";
-import type { ApiLazyPull } from "../../base/schema/index.ts";
+import { type ApiLazyPull, jobTasks } from "../../base/index.ts";
 import { copyOrigins, findCopies } from "../manifests/lazy-copies.ts";
 import { describedManifests, type ManifestOf } from "../manifests/manifest-records.ts";
 import { lazyNamesOf } from "../tags/lazy-tags.ts";

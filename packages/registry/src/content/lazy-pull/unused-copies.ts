@@ -3,8 +3,7 @@
 
 import type { Env } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
-import { readAge } from "../../base/meta/ages/ages.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { readAge, withSnapshot } from "../../base/index.ts";
 import { deletionBytes } from "../artifacts/deletion/deletion-size.store.ts";
 import type { Reclaimable } from "../damage/reclaimable.ts";
 import { garbageCollection } from "../gc/collect.job.ts";

@@ -10,7 +10,7 @@
 
 import type { Range, Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import { oneSnapshot } from "../../base/meta/snapshot.ts";
+import { oneSnapshot } from "../../base/index.ts";
 import { listReferring, referenceRows } from "../references.ts";
 import { manifestTags } from "../tags/tag-times.ts";
 import { listTagsOf } from "../tags/tags.ts";

@@ -7,12 +7,16 @@
 
 import type { Digest, Manifest } from "@sampan/oci/model";
 import { optionalBlobs, requiredBlobs, requiredManifests } from "@sampan/oci/model";
-import type { BlobLocation } from "../../base/blobs/blobs.ts";
-import { digest } from "../../base/meta/key-formats.ts";
-import { RecordReader, RecordWriter } from "../../base/meta/record-bytes.ts";
-import type { RecordState } from "../../base/meta/record-state.ts";
-import { readState, writeState } from "../../base/meta/record-state.ts";
-import { table } from "../../base/meta/table.ts";
+import {
+  type BlobLocation,
+  digest,
+  RecordReader,
+  type RecordState,
+  RecordWriter,
+  readState,
+  table,
+  writeState,
+} from "../../base/index.ts";
 import { namedByUsers, pushOrDelete } from "../references.ts";
 
 const contentVersion = 1;

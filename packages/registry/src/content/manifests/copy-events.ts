@@ -2,7 +2,7 @@
 // other consumers of pushes and deletions never see a copy.
 
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import type { OutboxEvent } from "../../base/events/event.ts";
+import type { OutboxEvent } from "../../base/index.ts";
 import { copyAddedDetails, copyRemovedDetails } from "./lazy-copies.ts";
 
 export interface CopyChange {

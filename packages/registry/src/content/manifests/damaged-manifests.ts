@@ -7,9 +7,7 @@
 
 import type { Entry, Key, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { createOutbox } from "../../base/events/outbox.ts";
-import { keyAfter } from "../../base/meta/keys.ts";
-import { readable, unlessUnreadable } from "../../base/meta/record-bytes.ts";
+import { createOutbox, keyAfter, readable, unlessUnreadable } from "../../base/index.ts";
 import { type LeftoversPosition, repushes } from "../gc/tables.ts";
 import { addWork, type WorkItem } from "../gc/work-queue.ts";
 import { pullTimes } from "../pulls/tables.store.ts";

@@ -7,13 +7,16 @@
 
 import type { Reader, Snapshot, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import type { ProjectName } from "../../base/core/project-name.ts";
-import { byManifest } from "../../base/meta/key-formats.ts";
-import { inProject } from "../../base/meta/keys.ts";
-import { readable } from "../../base/meta/record-bytes.ts";
-import { snapshotPerRead } from "../../base/meta/snapshot.ts";
-import { json, table } from "../../base/meta/table.ts";
-import { hasRows } from "../../base/meta/table-scans.ts";
+import {
+  byManifest,
+  hasRows,
+  inProject,
+  json,
+  type ProjectName,
+  readable,
+  snapshotPerRead,
+  table,
+} from "../../base/index.ts";
 import type { ManifestOf } from "./manifest-records.ts";
 import { manifestLinks } from "./manifest-records.ts";
 

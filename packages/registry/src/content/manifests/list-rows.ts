@@ -8,15 +8,18 @@ import type { Transaction } from "@sampan/kv/txn";
 import {
   byManifest,
   digest,
+  empty,
   falling,
   fields,
+  flag,
+  helmTypePrefix,
+  oneSnapshot,
   project,
+  readable,
   repository,
-} from "../../base/meta/key-formats.ts";
-import { readable } from "../../base/meta/record-bytes.ts";
-import { oneSnapshot } from "../../base/meta/snapshot.ts";
-import { empty, table } from "../../base/meta/table.ts";
-import { flag, varint } from "../../base/meta/value-formats.ts";
+  table,
+  varint,
+} from "../../base/index.ts";
 import type { ManifestOf, ManifestRecord } from "./manifest-records.ts";
 
 const byPushTime = fields({ repository, pushedMs: falling, digest });
@@ -119,5 +122,3 @@ export async function movePullRows(
     pullTimeRows.put(transaction, { ...pushTimeOf(each), value: each.pulledMs }, true);
   }
 }
-
-export const helmTypePrefix = "application/vnd.cncf.helm.";

@@ -11,40 +11,45 @@
 // - blob links and an existing repository are only read. Their deletion waits instead
 //   (blob-links.ts, repositories.ts), so that pushes to one repository do not conflict.
 
-import type { Result } from "@sampan/env";
-import { assert, err, ok } from "@sampan/env";
+import { assert, err, ok, type Result } from "@sampan/env";
 import type { Key, Store, Transaction } from "@sampan/kv/txn";
-import type { Digest, Manifest, RepositoryName, Tag } from "@sampan/oci/model";
-import { referrerArtifactType } from "@sampan/oci/model";
-import type { BlobLocation } from "../../base/blobs/blobs.ts";
-import type { Cause } from "../../base/core/cause.ts";
-import type { ProjectName } from "../../base/core/project-name.ts";
-import { projectOf } from "../../base/core/project-name.ts";
-import type { EventSource } from "../../base/events/event.ts";
-import { createOutbox } from "../../base/events/outbox.ts";
-import { runGrouped } from "../../base/meta/group-commit.ts";
-import type { Values } from "../../base/meta/groups.ts";
-import { getGroups } from "../../base/meta/groups.ts";
-import type { Attempt, CommitFailure } from "../../base/meta/outcome.ts";
-import { unlessDone } from "../../base/meta/outcome.ts";
-import { readable } from "../../base/meta/record-bytes.ts";
-import { live } from "../../base/meta/record-state.ts";
-import { policyMinimums } from "../../base/settings/policies/policy.store.ts";
-import { projectRecords } from "../../base/settings/projects/tables.store.ts";
+import {
+  type Digest,
+  type Manifest,
+  type RepositoryName,
+  referrerArtifactType,
+  type Tag,
+} from "@sampan/oci/model";
+import {
+  type Attempt,
+  type BlobLocation,
+  type Cause,
+  type CommitFailure,
+  createOutbox,
+  type EventSource,
+  getGroups,
+  live,
+  type ProjectName,
+  policyMinimums,
+  projectOf,
+  projectRecords,
+  readable,
+  runGrouped,
+  unlessDone,
+  type Values,
+} from "../../base/index.ts";
 import { blobRecords } from "../blobs/blob-records.ts";
 import { locationOwners } from "../blobs/locations.ts";
 import { availableBlobs, awaitBlob, trackOptionalBlobs } from "../blobs/optional-blobs.ts";
 import { childBucketKey } from "../gc/tables.ts";
-import type { TagImmutable } from "../immutability/immutable-tags.store.ts";
-import { immutableRules } from "../immutability/immutable-tags.store.ts";
+import { immutableRules, type TagImmutable } from "../immutability/immutable-tags.store.ts";
 import { comparisons } from "../journal/lost-purges.store.ts";
 import { noteForJournal } from "../journal/notes.store.ts";
 import { sparePush } from "../journal/pushes.store.ts";
 import { admissionKeys, type ProjectUnknown, refusalIn } from "../project-admission.ts";
 import { pullTimes } from "../pulls/tables.store.ts";
 import type { QuotaExcess } from "../quotas/quota.core.ts";
-import type { Named, QuotaCharged } from "../quotas/quota-charge.store.ts";
-import { chargeQuota } from "../quotas/quota-charge.store.ts";
+import { chargeQuota, type Named, type QuotaCharged } from "../quotas/quota-charge.store.ts";
 import { noteRefusal } from "../quotas/quotas.store.ts";
 import { quotaRecords } from "../quotas/tables.store.ts";
 import { blobLinks, referenceRows } from "../references.ts";
@@ -66,8 +71,13 @@ import {
 import type { WriteStamp } from "../tags/tag-ages.core.ts";
 import { type TagSuperseded, tombstoneKey } from "../tags/tag-versions.ts";
 import { isListed, unlistChildren } from "./artifact-visibility.ts";
-import type { ManifestContent, Outline } from "./content-records.ts";
-import { manifestContents, manifestOutlines, outlineOf } from "./content-records.ts";
+import {
+  type ManifestContent,
+  manifestContents,
+  manifestOutlines,
+  type Outline,
+  outlineOf,
+} from "./content-records.ts";
 import {
   copyAddedDetails,
   copyOrigins,
@@ -86,8 +96,13 @@ import {
   type PushOrigin,
 } from "./push-origin.ts";
 import { lowerPushTime, putPushTime } from "./push-times.ts";
-import type { SizeMismatch } from "./reference-checks.ts";
-import { missingDigests, namedBytes, rescueNamed, sizeMismatch } from "./reference-checks.ts";
+import {
+  missingDigests,
+  namedBytes,
+  rescueNamed,
+  type SizeMismatch,
+  sizeMismatch,
+} from "./reference-checks.ts";
 import { encodeReferrer, referrerBytesMax } from "./referrers.ts";
 import { putRepush, recordRepush } from "./repeated-pushes.ts";
 import { repairTag } from "./salvage.ts";

@@ -9,10 +9,19 @@
 
 import type { Range } from "@sampan/kv/txn";
 import type { Annotations, Digest, RepositoryName } from "@sampan/oci/model";
-import { byManifest, digest, fields, repository, tag } from "../../base/meta/key-formats.ts";
-import { underAfter } from "../../base/meta/keys.ts";
-import { RecordReader, RecordWriter, readable } from "../../base/meta/record-bytes.ts";
-import { json, table } from "../../base/meta/table.ts";
+import {
+  byManifest,
+  digest,
+  fields,
+  json,
+  RecordReader,
+  RecordWriter,
+  readable,
+  repository,
+  table,
+  tag,
+  underAfter,
+} from "../../base/index.ts";
 import type { WriteStamp } from "../tags/tag-ages.core.ts";
 
 const plainTagVersion = 1;

@@ -7,15 +7,21 @@ import type { Key, Store, Transaction } from "@sampan/kv/txn";
 import { transactionKeysMax } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, SeenPushes, Tag } from "@sampan/oci/model";
 import { isNewerTagState } from "@sampan/oci/model";
-import { byUser } from "../../base/core/cause.ts";
-import { projectOf } from "../../base/core/project-name.ts";
-import { proxyCacheActor } from "../../base/events/actor.ts";
-import { createOutbox } from "../../base/events/outbox.ts";
-import type { Attempt, Body, CommitFailure } from "../../base/meta/outcome.ts";
-import { runTransaction, unlessDone } from "../../base/meta/outcome.ts";
-import { ignoreUnreadable, readable } from "../../base/meta/record-bytes.ts";
-import { policyMinimums } from "../../base/settings/policies/policy.store.ts";
-import { projectRecords } from "../../base/settings/projects/tables.store.ts";
+import {
+  type Attempt,
+  type Body,
+  byUser,
+  type CommitFailure,
+  createOutbox,
+  ignoreUnreadable,
+  policyMinimums,
+  projectOf,
+  projectRecords,
+  proxyCacheActor,
+  readable,
+  runTransaction,
+  unlessDone,
+} from "../../base/index.ts";
 import { heldBlobs } from "../blobs/manifest-blobs.ts";
 import { adoptBlobs } from "../blobs/optional-blobs.ts";
 import { markHeldLinks } from "../gc/mark-phase.store.ts";

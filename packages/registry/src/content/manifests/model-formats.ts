@@ -4,8 +4,7 @@
 import { BoundedCache } from "@sampan/env/cache";
 import type { Reader } from "@sampan/kv/txn";
 import { type Digest, mediaTypes, parseManifest } from "@sampan/oci/model";
-import { formatOfType, type ModelFormat, modelFormatOf } from "../../base/core/model-format.ts";
-import { cacheLimit } from "../../base/meta/cache-limit.ts";
+import { cacheLimit, formatOfType, type ModelFormat, modelFormatOf } from "../../base/index.ts";
 import { readContents } from "./batch-lookups.ts";
 import type { ManifestRecord } from "./manifest-records.ts";
 import { manifestInlineBytesMax } from "./manifests.ts";

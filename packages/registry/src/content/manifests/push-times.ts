@@ -4,10 +4,7 @@
 
 import type { Reader, Snapshot, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import type { ProjectName } from "../../base/core/project-name.ts";
-import { getGroups } from "../../base/meta/groups.ts";
-import { readable } from "../../base/meta/record-bytes.ts";
-import { hasRows } from "../../base/meta/table-scans.ts";
+import { getGroups, hasRows, type ProjectName, readable } from "../../base/index.ts";
 import { noteForJournal } from "../journal/notes.store.ts";
 import { pullTimes } from "../pulls/tables.store.ts";
 import { manifestTags } from "../tags/tag-times.ts";

@@ -4,9 +4,7 @@
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest, Manifest, RepositoryName } from "@sampan/oci/model";
 import { optionalBlobs, requiredBlobs, requiredManifests } from "@sampan/oci/model";
-import type { Values } from "../../base/meta/groups.ts";
-import { readable } from "../../base/meta/record-bytes.ts";
-import { live } from "../../base/meta/record-state.ts";
+import { live, readable, type Values } from "../../base/index.ts";
 import { linkCounts, putLink, rescueBlob } from "../blobs/blob-links.ts";
 import { blobRecords } from "../blobs/blob-records.ts";
 import { blobLinks } from "../references.ts";

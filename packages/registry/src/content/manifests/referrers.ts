@@ -4,7 +4,7 @@
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, Manifest, RepositoryName } from "@sampan/oci/model";
 import { parseManifest, referrerArtifactType } from "@sampan/oci/model";
-import { ignoreUnreadable, readable } from "../../base/meta/record-bytes.ts";
+import { ignoreUnreadable, readable } from "../../base/index.ts";
 import { signaturesOf } from "../artifacts/accessories/accessories.store.ts";
 import { type ReferrerRecord, referrerRecords } from "./manifest-records.ts";
 import { findListedManifest, findManifest } from "./manifests.ts";

@@ -5,10 +5,13 @@
 
 import { ok, skewMsMax } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
-import { forgetSightings } from "../../base/meta/ages/ages.ts";
-import { isStoreFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { ignoreUnreadable } from "../../base/meta/record-bytes.ts";
-import { hasRows } from "../../base/meta/table-scans.ts";
+import {
+  forgetSightings,
+  hasRows,
+  ignoreUnreadable,
+  isStoreFailure,
+  runTransaction,
+} from "../../base/index.ts";
 import { repushes } from "../gc/tables.ts";
 import { manifestTags } from "../tags/tag-times.ts";
 import type { ManifestOf } from "./manifest-records.ts";

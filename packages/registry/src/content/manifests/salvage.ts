@@ -3,10 +3,7 @@
 
 import type { Range, Reader, Transaction } from "@sampan/kv/txn";
 import { type Digest, parseManifest, type Reference, type RepositoryName } from "@sampan/oci/model";
-import { readBatch } from "../../base/meta/batch.ts";
-import { readable } from "../../base/meta/record-bytes.ts";
-import { oneSnapshot } from "../../base/meta/snapshot.ts";
-import type { Table } from "../../base/meta/table.ts";
+import { oneSnapshot, readable, readBatch, type Table } from "../../base/index.ts";
 import { blobLinks, referenceRows } from "../references.ts";
 import { manifestTags } from "../tags/tag-times.ts";
 import type { TagName } from "../tags/tag-versions.ts";

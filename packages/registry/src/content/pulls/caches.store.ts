@@ -4,8 +4,7 @@
 import { ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { type RepositoryName, summarizeSilences } from "@sampan/oci/model";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import type { Table } from "../../base/meta/table.ts";
+import { type CommitFailure, runTransaction, type Table } from "../../base/index.ts";
 import { anyRepositories } from "../repositories/repositories.ts";
 import { cacheTimeStepMs, type KnownCache } from "./known-cache.core.ts";
 import { allCaches, type CacheTime, lostCaches, repositoryCaches } from "./tables.store.ts";

@@ -4,9 +4,12 @@
 
 import { ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
-import { forgetSightings } from "../../base/meta/ages/ages.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { ignoreUnreadable } from "../../base/meta/record-bytes.ts";
+import {
+  type CommitFailure,
+  forgetSightings,
+  ignoreUnreadable,
+  runTransaction,
+} from "../../base/index.ts";
 import { manifestLinks } from "../manifests/manifest-records.ts";
 import { mayBeBehindReplica, noteLostVersions } from "../tags/tag-versions.ts";
 import {

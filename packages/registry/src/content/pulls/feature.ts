@@ -2,9 +2,8 @@
 
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { Feature } from "../../access/api/feature.ts";
-import { dailySweep, loop } from "../../base/meta/loop.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
+import type { Feature } from "../../access/index.ts";
+import { dailySweep, loop, withSnapshot } from "../../base/index.ts";
 import { listCounters } from "./counters.store.ts";
 import { createPullCounter, type PullCounter, type PullCounterOptions } from "./pulls.job.ts";
 

@@ -6,7 +6,7 @@ import { type Env, IoError } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Store } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import { type Client, sourceOf } from "../../access/auth/event-source.ts";
+import { type Client, sourceOf } from "../../access/index.ts";
 import { logPulls, type PullEvent } from "./pulls.store.ts";
 
 export interface PullLog {

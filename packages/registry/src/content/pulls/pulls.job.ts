@@ -7,12 +7,16 @@ import { Mutex } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
 import { StoreError } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import type { Client } from "../../access/auth/event-source.ts";
-import { newestFormat } from "../../base/meta/format.ts";
-import { type Loop, loop, type Next } from "../../base/meta/loop.ts";
-import { masterKeysOf } from "../../base/meta/master-keys.ts";
-import type { CommitFailure } from "../../base/meta/outcome.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
+import type { Client } from "../../access/index.ts";
+import {
+  type CommitFailure,
+  type Loop,
+  loop,
+  masterKeysOf,
+  type Next,
+  newestFormat,
+  withSnapshot,
+} from "../../base/index.ts";
 import { addCachePulls, putLostCaches } from "./caches.store.ts";
 import {
   checkIn,

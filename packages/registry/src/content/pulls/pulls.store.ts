@@ -4,13 +4,17 @@
 import { type Clock, ok, type Result, trustedTime } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import type { OutboxEvent } from "../../base/events/event.ts";
-import { addEvents } from "../../base/events/outbox.ts";
-import { forgetSightings, isFuture, wasAhead } from "../../base/meta/ages/ages.ts";
-import { getGroups } from "../../base/meta/groups.ts";
-import type { CommitFailure } from "../../base/meta/outcome.ts";
-import { runTransaction } from "../../base/meta/outcome.ts";
-import { millisecondsOf } from "../../base/meta/snapshot.ts";
+import {
+  addEvents,
+  type CommitFailure,
+  forgetSightings,
+  getGroups,
+  isFuture,
+  millisecondsOf,
+  type OutboxEvent,
+  runTransaction,
+  wasAhead,
+} from "../../base/index.ts";
 import { type Listed, movePullRows } from "../manifests/list-rows.ts";
 import { describeManifest, type ManifestOf, manifestLinks } from "../manifests/manifest-records.ts";
 import { readListed } from "../manifests/push-times.ts";

@@ -5,7 +5,7 @@
 
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { withSnapshot } from "../../base/index.ts";
 import { giveUpOn, listCounters, requestFlush } from "./counters.store.ts";
 import { answerMs } from "./pulls.job.ts";
 import type { CounterRecord } from "./tables.store.ts";

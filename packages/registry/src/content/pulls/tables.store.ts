@@ -2,11 +2,18 @@
 // (counters.store.ts), and the caches that report them (caches.store.ts).
 
 import type { Reader } from "@sampan/kv/txn";
-import { byManifest, repository, single, text } from "../../base/meta/key-formats.ts";
-import { readable } from "../../base/meta/record-bytes.ts";
-import { json, type Repair, table } from "../../base/meta/table.ts";
-import { listValues } from "../../base/meta/table-scans.ts";
-import { varint } from "../../base/meta/value-formats.ts";
+import {
+  byManifest,
+  json,
+  listValues,
+  type Repair,
+  readable,
+  repository,
+  single,
+  table,
+  text,
+  varint,
+} from "../../base/index.ts";
 
 export const pullCounts = table({
   prefix: "SW",

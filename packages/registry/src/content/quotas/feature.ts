@@ -2,7 +2,7 @@
 
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { Feature } from "../../access/api/feature.ts";
+import type { Feature } from "../../access/index.ts";
 import { quotaRoutes } from "./quotas.api.ts";
 import { createUsageCounter } from "./usage.job.ts";
 

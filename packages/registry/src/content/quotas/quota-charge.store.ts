@@ -9,7 +9,7 @@
 import { err, IoError, ok, type Result } from "@sampan/env";
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import type { ProjectName } from "../../base/core/project-name.ts";
+import type { ProjectName } from "../../base/index.ts";
 import { blobRecords } from "../blobs/blob-records.ts";
 import { projectReferencesRange } from "../references.ts";
 import { charge, type QuotaExcess, refund } from "./quota.core.ts";

@@ -14,11 +14,14 @@ import { forEachConcurrently } from "@sampan/env/async";
 import type { Key, Range, Reader, Store, Transaction } from "@sampan/kv/txn";
 import { originOf } from "@sampan/kv/txn/drafts";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import type { ProjectName } from "../../base/core/project-name.ts";
-import { readBatch } from "../../base/meta/batch.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { hasRows } from "../../base/meta/table-scans.ts";
-import { varint } from "../../base/meta/value-formats.ts";
+import {
+  type CommitFailure,
+  hasRows,
+  type ProjectName,
+  readBatch,
+  runTransaction,
+  varint,
+} from "../../base/index.ts";
 import { blobLinks, projectReferencesRange, referenceRows } from "../references.ts";
 import { excessOf, type QuotaExcess, type Usage } from "./quota.core.ts";
 import { pendingLinks, quotaRecords, reservations, reservedTotals } from "./tables.store.ts";

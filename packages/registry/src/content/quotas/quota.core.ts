@@ -3,7 +3,7 @@
 
 import type { Result } from "@sampan/env";
 import { formatBytes } from "@sampan/env/parse";
-import { storageLimitBytesMax } from "../../base/schema/quota.ts";
+import { storageLimitBytesMax } from "../../base/index.ts";
 
 /** Harbor's value for no limit. */
 export const unlimitedBytes = -1;

@@ -2,21 +2,36 @@
 
 import type { Snapshot } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
-import { viaRoute } from "../../access/api/audit-state.ts";
-import { commitFailed, failed } from "../../access/api/failure.ts";
-import { comparatorOf, containsIgnoringCase } from "../../access/api/filter.ts";
-import { listedMax, pagedReply, pageOf, pageQuery } from "../../access/api/paging.ts";
-import type { ApiReply, ApiRequest, Context, ListReply } from "../../access/api/route.ts";
-import { read, reply, route } from "../../access/api/route.ts";
-import { actorOf } from "../../access/auth/auth.ts";
-import { pathParams } from "../../base/schema/api.ts";
-import { type ApiQuota, arrayOf, quotaSchema, quotaUpdateSchema } from "../../base/schema/index.ts";
-import { isoTime } from "../../base/schema/time.ts";
 import {
+  type ApiReply,
+  type ApiRequest,
+  actorOf,
+  type Context,
+  commitFailed,
+  comparatorOf,
+  containsIgnoringCase,
+  failed,
+  type ListReply,
+  listedMax,
+  pagedReply,
+  pageOf,
+  pageQuery,
+  read,
+  reply,
+  route,
+  viaRoute,
+} from "../../access/index.ts";
+import {
+  type ApiQuota,
+  arrayOf,
   findProjectById,
+  isoTime,
   listProjects,
   type Project,
-} from "../../base/settings/projects/projects.store.ts";
+  pathParams,
+  quotaSchema,
+  quotaUpdateSchema,
+} from "../../base/index.ts";
 import { storageLimitProblem, unlimitedBytes } from "./quota.core.ts";
 import { readQuota, readQuotas, type ShownQuota, setQuota } from "./quotas.store.ts";
 

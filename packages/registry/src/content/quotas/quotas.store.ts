@@ -3,12 +3,16 @@
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { type ProjectName, projectOf } from "../../base/core/project-name.ts";
-import { createOutbox } from "../../base/events/outbox.ts";
-import { getGroups } from "../../base/meta/groups.ts";
-import { inProject } from "../../base/meta/keys.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { projectRecords } from "../../base/settings/projects/tables.store.ts";
+import {
+  type CommitFailure,
+  createOutbox,
+  getGroups,
+  inProject,
+  type ProjectName,
+  projectOf,
+  projectRecords,
+  runTransaction,
+} from "../../base/index.ts";
 import { manifestLinks } from "../manifests/manifest-records.ts";
 import { unlimitedBytes } from "./quota.core.ts";
 import { bytesIn } from "./quota-reservations.store.ts";

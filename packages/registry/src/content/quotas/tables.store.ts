@@ -1,12 +1,20 @@
 // The records of quotas, usage counts and reservations.
 
 import type { Transaction } from "@sampan/kv/txn";
-import type { ProjectName } from "../../base/core/project-name.ts";
-import { digest, fields, project, repository } from "../../base/meta/key-formats.ts";
-import { json, setting, table } from "../../base/meta/table.ts";
-import { scanRows } from "../../base/meta/table-scans.ts";
-import { plainText, varint } from "../../base/meta/value-formats.ts";
-import { projectRecords } from "../../base/settings/projects/tables.store.ts";
+import {
+  digest,
+  fields,
+  json,
+  type ProjectName,
+  plainText,
+  project,
+  projectRecords,
+  repository,
+  scanRows,
+  setting,
+  table,
+  varint,
+} from "../../base/index.ts";
 import { blobRecords } from "../blobs/blob-records.ts";
 import type { Usage } from "./quota.core.ts";
 

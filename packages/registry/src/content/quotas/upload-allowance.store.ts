@@ -5,9 +5,7 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
-import type { ProjectName } from "../../base/core/project-name.ts";
-import { runGrouped } from "../../base/meta/group-commit.ts";
-import type { CommitFailure } from "../../base/meta/outcome.ts";
+import { type CommitFailure, type ProjectName, runGrouped } from "../../base/index.ts";
 import { blobBytesMax } from "../distribution/uploads/upload.core.ts";
 import { type Upload, uploadRecords } from "../uploads/uploads.ts";
 import type { Usage } from "./quota.core.ts";

@@ -3,12 +3,16 @@
 
 import { ok, type Result } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
-import type { ProjectName } from "../../base/core/project-name.ts";
-import type { LogEvent } from "../../base/events/event.ts";
-import { projectOfEvent } from "../../base/events/event-index.ts";
-import { readEvents, readHead } from "../../base/events/log.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { listProjects } from "../../base/settings/projects/projects.store.ts";
+import {
+  type CommitFailure,
+  type LogEvent,
+  listProjects,
+  type ProjectName,
+  projectOfEvent,
+  readEvents,
+  readHead,
+  runTransaction,
+} from "../../base/index.ts";
 import { noteCount, quotaRecords, usagePosition } from "./tables.store.ts";
 
 /** Events per transaction. */

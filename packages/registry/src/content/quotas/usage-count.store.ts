@@ -12,12 +12,16 @@
 import { assert, ok, type Result } from "@sampan/env";
 import { type Reader, readKeysMax, type Store } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import type { ProjectName } from "../../base/core/project-name.ts";
-import { readBatch } from "../../base/meta/batch.ts";
-import { inProject, underAfter } from "../../base/meta/keys.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { projectRecords } from "../../base/settings/projects/tables.store.ts";
+import {
+  type CommitFailure,
+  inProject,
+  type ProjectName,
+  projectRecords,
+  readBatch,
+  runTransaction,
+  underAfter,
+  withSnapshot,
+} from "../../base/index.ts";
 import { blobRecords } from "../blobs/blob-records.ts";
 import { manifestOutlines } from "../manifests/content-records.ts";
 import { describedManifests, manifestLinks } from "../manifests/manifest-records.ts";

@@ -3,9 +3,7 @@
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import type { Cause } from "../../base/core/cause.ts";
-import { byManifest, repository } from "../../base/meta/key-formats.ts";
-import { json, table } from "../../base/meta/table.ts";
+import { byManifest, type Cause, json, repository, table } from "../../base/index.ts";
 import { withoutGenerated } from "../manifests/lazy-copies.ts";
 import type { ManifestOf } from "../manifests/manifest-records.ts";
 

@@ -7,14 +7,22 @@
 
 import type { Range, Reader, Snapshot } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import type { ProjectName } from "../../base/core/project-name.ts";
-import type { RepositoryFilter } from "../../base/core/repository-limit.ts";
-import { repository } from "../../base/meta/key-formats.ts";
-import { inProject, underAfter } from "../../base/meta/keys.ts";
-import { RecordReader, RecordWriter, readable } from "../../base/meta/record-bytes.ts";
-import type { RecordState } from "../../base/meta/record-state.ts";
-import { live, readState, writeState } from "../../base/meta/record-state.ts";
-import { json, table } from "../../base/meta/table.ts";
+import {
+  inProject,
+  json,
+  live,
+  type ProjectName,
+  RecordReader,
+  type RecordState,
+  RecordWriter,
+  type RepositoryFilter,
+  readable,
+  readState,
+  repository,
+  table,
+  underAfter,
+  writeState,
+} from "../../base/index.ts";
 
 const repositoryVersion = 1;
 

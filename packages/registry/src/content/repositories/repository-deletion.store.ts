@@ -10,12 +10,16 @@
 import { err, ok, type Result } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { type ProjectName, projectOf } from "../../base/core/project-name.ts";
-import { createOutbox } from "../../base/events/outbox.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { reserveName } from "../../base/settings/projects/names.store.ts";
-import { findProject } from "../../base/settings/projects/projects.store.ts";
+import {
+  type CommitFailure,
+  createOutbox,
+  findProject,
+  type ProjectName,
+  projectOf,
+  reserveName,
+  runTransaction,
+  withSnapshot,
+} from "../../base/index.ts";
 import {
   findImmutable,
   readImmutableTags,

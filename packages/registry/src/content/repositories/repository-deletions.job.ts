@@ -4,9 +4,14 @@
 import { type Env, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { type Fail, type Loop, longRounds, loop } from "../../base/meta/loop.ts";
-import type { CommitFailure } from "../../base/meta/outcome.ts";
-import { isReadOnly } from "../../base/settings/system/configuration.store.ts";
+import {
+  type CommitFailure,
+  type Fail,
+  isReadOnly,
+  type Loop,
+  longRounds,
+  loop,
+} from "../../base/index.ts";
 import { condemnRepository, type RepositoryDeletionFailure } from "./repository-deletion.store.ts";
 import {
   advanceDeletion,

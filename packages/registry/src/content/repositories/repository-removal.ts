@@ -14,13 +14,18 @@ import { assert, ok } from "@sampan/env";
 import type { Range, Reader, Store, Transaction } from "@sampan/kv/txn";
 import { StoreError } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { type ProjectName, projectOf } from "../../base/core/project-name.ts";
-import { inProject } from "../../base/meta/keys.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { isUnreadable, readable } from "../../base/meta/record-bytes.ts";
-import { live } from "../../base/meta/record-state.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { projectRecords } from "../../base/settings/projects/tables.store.ts";
+import {
+  type CommitFailure,
+  inProject,
+  isUnreadable,
+  live,
+  type ProjectName,
+  projectOf,
+  projectRecords,
+  readable,
+  runTransaction,
+  withSnapshot,
+} from "../../base/index.ts";
 import { condemnLinksPage } from "../blobs/blob-links.ts";
 import {
   type DeletionRecord,

@@ -10,10 +10,21 @@
 import { IoError } from "@sampan/env";
 import type { Entry, Timestamp, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import { type Cause, causeTypes } from "../../base/core/cause.ts";
-import { fields, rising, tag, text, u8, u32, u64 } from "../../base/meta/key-formats.ts";
-import { RecordReader, RecordWriter } from "../../base/meta/record-bytes.ts";
-import { empty, table } from "../../base/meta/table.ts";
+import {
+  type Cause,
+  causeTypes,
+  empty,
+  fields,
+  RecordReader,
+  RecordWriter,
+  rising,
+  table,
+  tag,
+  text,
+  u8,
+  u32,
+  u64,
+} from "../../base/index.ts";
 import { pathOf } from "../trash/entries/keys.store.ts";
 
 export interface ProjectTag {

@@ -3,14 +3,18 @@
 
 import { type Clock, type Env, ok } from "@sampan/env";
 import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
-import { trashPeriodMsMax } from "../../base/core/trash-period.ts";
-import { Ages } from "../../base/meta/ages/ages.ts";
-import { type Loop, loop } from "../../base/meta/loop.ts";
-import { runTransaction } from "../../base/meta/outcome.ts";
-import { readable } from "../../base/meta/record-bytes.ts";
-import { millisecondsOf, withSnapshot } from "../../base/meta/snapshot.ts";
-import { findProjectById } from "../../base/settings/projects/projects.store.ts";
-import { isReadOnly } from "../../base/settings/system/configuration.store.ts";
+import {
+  Ages,
+  findProjectById,
+  isReadOnly,
+  type Loop,
+  loop,
+  millisecondsOf,
+  readable,
+  runTransaction,
+  trashPeriodMsMax,
+  withSnapshot,
+} from "../../base/index.ts";
 import { readTrashPeriod } from "../trash/period/period.store.ts";
 import {
   deleteChange,

@@ -2,7 +2,7 @@
 
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { Feature } from "../../access/api/feature.ts";
+import type { Feature } from "../../access/index.ts";
 import { createExpiryLoop } from "./expiry.job.ts";
 import { historyRoute } from "./history.api.ts";
 

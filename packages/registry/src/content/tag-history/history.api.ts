@@ -5,18 +5,26 @@ import { parsePrintedDate } from "@sampan/env/parse";
 import type { Reader, Snapshot } from "@sampan/kv/txn";
 import { type Digest, parseTag, type RepositoryName } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
-import { authorize } from "../../access/api/authorization.ts";
-import { failed } from "../../access/api/failure.ts";
-import { type PageQuery, pagedReply, pageQuery } from "../../access/api/paging.ts";
-import type { ApiReply, ApiRequest, Context } from "../../access/api/route.ts";
-import { projectIn, read, route } from "../../access/api/route.ts";
+import {
+  type ApiReply,
+  type ApiRequest,
+  authorize,
+  type Context,
+  failed,
+  type PageQuery,
+  pagedReply,
+  pageQuery,
+  projectIn,
+  read,
+  route,
+} from "../../access/index.ts";
 import {
   arrayOf,
   changeCauseOf,
+  isoTime,
   type TagHistoryEntry,
   tagHistoryEntrySchema,
-} from "../../base/schema/index.ts";
-import { isoTime } from "../../base/schema/time.ts";
+} from "../../base/index.ts";
 import {
   repositoryIn,
   repositoryParams,

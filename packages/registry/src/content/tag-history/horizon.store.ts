@@ -2,11 +2,7 @@
 // existed: an older release deleted it, or its records have expired.
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
-import { readBatch } from "../../base/meta/batch.ts";
-import { u32 } from "../../base/meta/key-formats.ts";
-import { json, table } from "../../base/meta/table.ts";
-import { keptProjects } from "../../base/settings/projects/deleted-projects.store.ts";
-import { projectIds } from "../../base/settings/projects/tables.store.ts";
+import { json, keptProjects, projectIds, readBatch, table, u32 } from "../../base/index.ts";
 
 const allProjects = 0;
 

@@ -2,9 +2,7 @@
 
 import type { Range, Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { scanPages } from "../../base/meta/scan-pages.ts";
-import { oneSnapshot } from "../../base/meta/snapshot.ts";
-import type { TagHistoryEntry } from "../../base/schema/tag-history.ts";
+import { oneSnapshot, scanPages, type TagHistoryEntry } from "../../base/index.ts";
 import { tagRecords } from "../manifests/manifest-records.ts";
 import { pathOf } from "../trash/entries/keys.store.ts";
 import { decodeChange, type ProjectTag, type StoredChange, tagChanges } from "./changes.store.ts";

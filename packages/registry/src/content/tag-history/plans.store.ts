@@ -2,10 +2,7 @@
 
 import type { Range, Reader, Timestamp } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import type { Cause } from "../../base/core/cause.ts";
-import { under } from "../../base/meta/keys.ts";
-import { readable } from "../../base/meta/record-bytes.ts";
-import { findProject, type Project } from "../../base/settings/projects/projects.store.ts";
+import { type Cause, findProject, type Project, readable, under } from "../../base/index.ts";
 import { tagRecords } from "../manifests/manifest-records.ts";
 import { findAnyTag } from "../manifests/salvage.ts";
 import { pathOf } from "../trash/entries/keys.store.ts";

@@ -9,9 +9,7 @@ import {
   type RepositoryName,
   type Tag,
 } from "@sampan/oci/model";
-import { readBatch } from "../../base/meta/batch.ts";
-import { readable } from "../../base/meta/record-bytes.ts";
-import { lazyTagSuffix } from "../../base/schema/lazy-pull.ts";
+import { lazyTagSuffix, readable, readBatch } from "../../base/index.ts";
 import { findCopies, findCopy, hasCopies } from "../manifests/lazy-copies.ts";
 import { type ManifestOf, tagRecords, tagsRange } from "../manifests/manifest-records.ts";
 import type { ManifestStat } from "../manifests/manifests.ts";

@@ -2,11 +2,16 @@
 
 import type { Snapshot } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import type { Selector } from "../../base/core/doublestar.ts";
-import { asSemver } from "../../base/core/loose-version.ts";
-import { isInDoubt, type PatternScope, patternProblem } from "../../base/core/pattern-check.ts";
-import type { ProjectName } from "../../base/core/project-name.ts";
-import { markOf, selects } from "../../base/core/selector.ts";
+import {
+  asSemver,
+  isInDoubt,
+  markOf,
+  type PatternScope,
+  type ProjectName,
+  patternProblem,
+  type Selector,
+  selects,
+} from "../../base/index.ts";
 import { listRepositoryNames } from "../repositories/repositories.ts";
 import { listTags } from "./tags.ts";
 

@@ -4,13 +4,15 @@ import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import { byUser } from "../../base/core/cause.ts";
-import { projectOf } from "../../base/core/project-name.ts";
-import { createOutbox } from "../../base/events/outbox.ts";
-import type { CommitFailure } from "../../base/meta/outcome.ts";
-import { runTransaction } from "../../base/meta/outcome.ts";
-import { readable } from "../../base/meta/record-bytes.ts";
-import { projectRecords } from "../../base/settings/projects/tables.store.ts";
+import {
+  byUser,
+  type CommitFailure,
+  createOutbox,
+  projectOf,
+  projectRecords,
+  readable,
+  runTransaction,
+} from "../../base/index.ts";
 import { manifestOutlines } from "../manifests/content-records.ts";
 import { copyOrigins, originIn, putOrigin } from "../manifests/lazy-copies.ts";
 import { manifestLinks, tagRecords } from "../manifests/manifest-records.ts";

@@ -3,10 +3,7 @@
 
 import type { Transaction } from "@sampan/kv/txn";
 import type { RepositoryName, Tag } from "@sampan/oci/model";
-import { falling, fields, repository, tag } from "../../base/meta/key-formats.ts";
-import { oneSnapshot } from "../../base/meta/snapshot.ts";
-import { table } from "../../base/meta/table.ts";
-import { flag } from "../../base/meta/value-formats.ts";
+import { falling, fields, flag, oneSnapshot, repository, table, tag } from "../../base/index.ts";
 
 export interface TagRow {
   readonly repository: RepositoryName;

@@ -7,10 +7,16 @@
 
 import type { Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import { readBatch } from "../../base/meta/batch.ts";
-import { digest, fields, repository, tag } from "../../base/meta/key-formats.ts";
-import { RecordReader, RecordWriter } from "../../base/meta/record-bytes.ts";
-import { table } from "../../base/meta/table.ts";
+import {
+  digest,
+  fields,
+  RecordReader,
+  RecordWriter,
+  readBatch,
+  repository,
+  table,
+  tag,
+} from "../../base/index.ts";
 import { tagRecords } from "../manifests/manifest-records.ts";
 
 const pushedVersion = 1;

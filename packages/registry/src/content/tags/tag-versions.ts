@@ -14,13 +14,22 @@ import { isFuture } from "@sampan/env/deadlines";
 import type { Key, Range, Reader, Transaction } from "@sampan/kv/txn";
 import type { RepositoryName, SeenPushes, Tag, TagState } from "@sampan/oci/model";
 import { computeDigest, digestHex, tagVersionAheadMsMax } from "@sampan/oci/model";
-import type { ProjectName } from "../../base/core/project-name.ts";
-import { projectOf } from "../../base/core/project-name.ts";
-import { fields, project, repository, tag, u32 } from "../../base/meta/key-formats.ts";
-import { RecordReader, RecordWriter, readable } from "../../base/meta/record-bytes.ts";
-import { oneSnapshot } from "../../base/meta/snapshot.ts";
-import { setting, table } from "../../base/meta/table.ts";
-import { deletePage } from "../../base/meta/table-scans.ts";
+import {
+  deletePage,
+  fields,
+  oneSnapshot,
+  type ProjectName,
+  project,
+  projectOf,
+  RecordReader,
+  RecordWriter,
+  readable,
+  repository,
+  setting,
+  table,
+  tag,
+  u32,
+} from "../../base/index.ts";
 import { tagRecords } from "../manifests/manifest-records.ts";
 
 const tombstoneVersion = 1;

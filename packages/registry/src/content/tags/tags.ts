@@ -2,9 +2,7 @@
 
 import type { Entry, JoinedKeys, Reader, Snapshot, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import { readable } from "../../base/meta/record-bytes.ts";
-import { scanPages } from "../../base/meta/scan-pages.ts";
-import { oneSnapshot } from "../../base/meta/snapshot.ts";
+import { oneSnapshot, readable, scanPages } from "../../base/index.ts";
 import { type TagRecord, tagRecords, tagsRange } from "../manifests/manifest-records.ts";
 import { countArtifacts } from "../manifests/push-times.ts";
 import { findRepository } from "../repositories/repositories.ts";

@@ -3,9 +3,8 @@
 import type { Env } from "@sampan/env";
 import { bindChecks } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
-import type { Feature } from "../../access/api/feature.ts";
-import { withDeps } from "../../access/api/route.ts";
-import type { BlobStore } from "../../base/blobs/blobs.ts";
+import { type Feature, withDeps } from "../../access/index.ts";
+import type { BlobStore } from "../../base/index.ts";
 import { entryRoutes } from "./entries/entries.api.ts";
 import { createDiskGuard } from "./space/disk-guard.ts";
 import type { SpaceDeps } from "./space/eviction.ts";

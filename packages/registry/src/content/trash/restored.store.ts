@@ -3,8 +3,7 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { byManifest, fields, text, u32 } from "../../base/meta/key-formats.ts";
-import { json, table } from "../../base/meta/table.ts";
+import { byManifest, fields, json, table, text, u32 } from "../../base/index.ts";
 import { type ManifestOf, manifestLinks } from "../manifests/manifest-records.ts";
 
 export const sparedMs = 7 * 24 * 60 * 60_000;

@@ -5,18 +5,17 @@ import { Semaphore } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Reader, Snapshot, Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import type { Identity } from "../../access/auth/auth.ts";
-import { allowedRepositories } from "../../access/auth/permissions/permissions.ts";
-import type { ReachableProject } from "../../access/auth/permissions/visible-projects.ts";
-import type { BlobStore } from "../../base/blobs/blobs.ts";
-import { type ProjectName, projectOf } from "../../base/core/project-name.ts";
-import { cacheLimit } from "../../base/meta/cache-limit.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { isoTime } from "../../base/schema/time.ts";
-import { parseConfig } from "../../content/artifacts/additions/config-json.api.ts";
-import { createArtifactContent } from "../../content/artifacts/artifact-content.ts";
-import type { ListIndex } from "../../content/artifacts/list-index/list-index.job.ts";
-import { findMembers, findSources } from "../../remote/routing/sources.store.ts";
+import { allowedRepositories, type Identity, type ReachableProject } from "../../access/index.ts";
+import {
+  type BlobStore,
+  cacheLimit,
+  isoTime,
+  type ProjectName,
+  projectOf,
+  withSnapshot,
+} from "../../base/index.ts";
+import { createArtifactContent, type ListIndex, parseConfig } from "../../content/index.ts";
+import { findMembers, findSources } from "../../remote/index.ts";
 import { chartBlobsOf, isFullVersion } from "./chart.core.ts";
 import { contentLines, tagLines, yamlOf } from "./index-yaml.core.ts";
 import {

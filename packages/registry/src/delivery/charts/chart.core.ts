@@ -5,7 +5,7 @@
 //   FOLDERcharts/_VERSION/NAME-VERSION.tgz    the same, if the file name alone is ambiguous
 
 import type { Descriptor, Manifest } from "@sampan/oci/model";
-import { helmTypePrefix } from "../../content/manifests/list-rows.ts";
+import { helmTypePrefix } from "../../base/index.ts";
 
 /** The second type is that of Helm before 3.7. */
 const archiveTypes = [`${helmTypePrefix}chart.content.v1.tar+gzip`, "application/tar+gzip"];

@@ -6,7 +6,7 @@ import { loadYaml } from "@sampan/env/parse/yaml";
 import { mediaTypes } from "@sampan/oci/model";
 import { type Content, content } from "@sampan/oci/testing";
 import { drainOutbox } from "../../access/api/testing/audit-entries.ts";
-import { helmTypePrefix } from "../../content/manifests/list-rows.ts";
+import { helmTypePrefix } from "../../base/core/chart-format.ts";
 import { adminLogin, openProxyWorld } from "../../remote/proxy-cache/testing/proxy-world.ts";
 import { parseChartFile, urlOf } from "./chart.core.ts";
 

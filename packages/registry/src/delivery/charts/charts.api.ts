@@ -11,15 +11,16 @@ import {
   type RepositoryName,
   uncountedHeader,
 } from "@sampan/oci/model";
-import { authorize } from "../../access/api/authorization.ts";
-import { failed, unauthorized } from "../../access/api/failure.ts";
-import type { ApiReply, ApiRequest, Context } from "../../access/api/route.ts";
-import type { BlobStore } from "../../base/blobs/blobs.ts";
-import { streamBlobBody } from "../../base/blobs/body-stream.ts";
-import { readBlobBody } from "../../base/blobs/whole-body.ts";
-import type { ListIndex } from "../../content/artifacts/list-index/list-index.job.ts";
-import type { PullFor } from "../../content/distribution/local/pulls.ts";
-import { type Reply, replyHeader } from "../../content/distribution/reply.ts";
+import {
+  type ApiReply,
+  type ApiRequest,
+  authorize,
+  type Context,
+  failed,
+  unauthorized,
+} from "../../access/index.ts";
+import { type BlobStore, readBlobBody, streamBlobBody } from "../../base/index.ts";
+import { type ListIndex, type PullFor, type Reply, replyHeader } from "../../content/index.ts";
 import { type ChartFile, chartBlobsOf, parseChartFile } from "./chart.core.ts";
 import { createChartIndex } from "./chart-index.api.ts";
 

@@ -2,7 +2,7 @@
 // It stores nothing, and finds the charts in the list index (content/manifests/list-rows.ts).
 
 import type { Env } from "@sampan/env";
-import type { Feature } from "../../access/api/feature.ts";
+import type { Feature } from "../../access/index.ts";
 import type { ChartDeps } from "./charts.api.ts";
 import { chartRoutes } from "./routes.api.ts";
 

@@ -2,18 +2,18 @@
 
 import type { Range, Reader, Snapshot } from "@sampan/kv/txn";
 import type { RepositoryName, Tag } from "@sampan/oci/model";
-import type { ProjectName } from "../../base/core/project-name.ts";
-import { inProject, underAfter } from "../../base/meta/keys.ts";
-import { readable } from "../../base/meta/record-bytes.ts";
-import { chartRows, isChart } from "../../content/manifests/list-rows.ts";
+import { inProject, type ProjectName, readable, underAfter } from "../../base/index.ts";
 import {
+  chartRows,
   describedManifests,
+  findRepository,
+  isChart,
+  type ListedManifest,
+  listRepositoryNames,
+  listTagsOf,
   tagRecords,
   tagsRange,
-} from "../../content/manifests/manifest-records.ts";
-import type { ListedManifest } from "../../content/manifests/manifests.ts";
-import { findRepository, listRepositoryNames } from "../../content/repositories/repositories.ts";
-import { listTagsOf } from "../../content/tags/tags.ts";
+} from "../../content/index.ts";
 import { versionOf } from "./chart.core.ts";
 
 export interface Page<Item> {

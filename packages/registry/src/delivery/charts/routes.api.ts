@@ -1,7 +1,7 @@
 // The routes of /chartrepo. Their handler is loaded by the first request.
 
 import type { Env } from "@sampan/env";
-import { type ApiRequest, type Context, projectParams, route } from "../../access/api/route.ts";
+import { type ApiRequest, type Context, projectParams, route } from "../../access/index.ts";
 import type { ChartDeps, ChartParams, createChartHandler } from "./charts.api.ts";
 
 const fileParams = {

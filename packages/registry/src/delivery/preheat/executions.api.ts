@@ -2,24 +2,35 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { XStatic } from "typebox/schema";
-import { viaRoute } from "../../access/api/audit-state.ts";
-import { commitFailed, failed } from "../../access/api/failure.ts";
-import type { ApiReply, ApiRequest, Context } from "../../access/api/route.ts";
-import { read, reply, route } from "../../access/api/route.ts";
-import { requestActor } from "../../access/api/system-job.ts";
-import { listExecutions, listTasks, stopExecution } from "../../base/jobs/executions.ts";
-import { type Execution, jobExecutions, type Task } from "../../base/jobs/records.store.ts";
-import { readLog } from "../../base/jobs/runs.ts";
-import { isSequenceNumber } from "../../base/meta/settings.ts";
+import {
+  type ApiReply,
+  type ApiRequest,
+  type Context,
+  commitFailed,
+  failed,
+  read,
+  reply,
+  requestActor,
+  route,
+  viaRoute,
+} from "../../access/index.ts";
 import {
   type ApiPreheatExecution,
   type ApiPreheatTask,
   arrayOf,
+  type Execution,
+  isoTime,
+  isSequenceNumber,
+  jobExecutions,
+  listExecutions,
+  listTasks,
   preheatExecutionSchema,
   preheatTaskSchema,
+  readLog,
+  stopExecution,
   stopPreheatSchema,
-} from "../../base/schema/index.ts";
-import { isoTime } from "../../base/schema/time.ts";
+  type Task,
+} from "../../base/index.ts";
 import { policyIn, policyParams, policyPath } from "./policies.api.ts";
 import { preheatJob, vendorOf } from "./records.store.ts";
 import { listQuery, listReply } from "./replies.api.ts";

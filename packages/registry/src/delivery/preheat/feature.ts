@@ -2,11 +2,9 @@
 
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { Feature } from "../../access/api/feature.ts";
-import { withDeps } from "../../access/api/route.ts";
-import type { BlobStore } from "../../base/blobs/blobs.ts";
-import type { PullCheck } from "../../content/distribution/pull-check.ts";
-import { createManifestKinds } from "../../content/manifests/manifest-kinds.ts";
+import { type Feature, withDeps } from "../../access/index.ts";
+import type { BlobStore } from "../../base/index.ts";
+import { createManifestKinds, type PullCheck } from "../../content/index.ts";
 import { executionRoutes } from "./executions.api.ts";
 import { instanceRoutes } from "./instances.api.ts";
 import { policyRoutes } from "./policies.api.ts";

@@ -2,12 +2,21 @@
 
 import { err, IoError, ok, type Result } from "@sampan/env";
 import type { XStatic } from "typebox/schema";
-import { viaRoute } from "../../access/api/audit-state.ts";
-import { commitFailed, failed } from "../../access/api/failure.ts";
-import type { ApiReply, ApiRequest, Audit, Context } from "../../access/api/route.ts";
-import { projectParams, read, reply, route } from "../../access/api/route.ts";
-import { requestActor } from "../../access/api/system-job.ts";
-import { sealSecret } from "../../access/keys/sealed-secrets.ts";
+import {
+  type ApiReply,
+  type ApiRequest,
+  type Audit,
+  type Context,
+  commitFailed,
+  failed,
+  projectParams,
+  read,
+  reply,
+  requestActor,
+  route,
+  sealSecret,
+  viaRoute,
+} from "../../access/index.ts";
 import {
   type ApiPreheatInstance,
   type ApiPreheatInstanceRequest,
@@ -16,7 +25,7 @@ import {
   preheatInstanceSchema,
   preheatProviderSchema,
   preheatVendorSchema,
-} from "../../base/schema/index.ts";
+} from "../../base/index.ts";
 import { type Connection, createExternalProvider } from "./external-provider.ts";
 import {
   builtIn,

@@ -2,10 +2,13 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { Actor } from "../../base/events/actor.ts";
-import { takeId } from "../../base/meta/imported-ids.store.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { findProjectById } from "../../base/settings/projects/projects.store.ts";
+import {
+  type Actor,
+  type CommitFailure,
+  findProjectById,
+  runTransaction,
+  takeId,
+} from "../../base/index.ts";
 import { builtIn, type Instance } from "./instance.core.ts";
 import {
   audit,

@@ -2,7 +2,7 @@
 
 import { type Env, err, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { openSecret } from "../../access/keys/sealed-secrets.ts";
+import { openSecret } from "../../access/index.ts";
 import { createExternalProvider } from "./external-provider.ts";
 import type { AuthHeaders, Instance } from "./instance.core.ts";
 import type { PreheatSwarm, Provider } from "./provider.ts";

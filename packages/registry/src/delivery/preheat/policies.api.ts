@@ -2,22 +2,31 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { XStatic } from "typebox/schema";
-import { viaRoute } from "../../access/api/audit-state.ts";
-import { failed } from "../../access/api/failure.ts";
-import type { ApiReply, ApiRequest, Audit, Context } from "../../access/api/route.ts";
-import { projectIn, projectParams, read, reply, route } from "../../access/api/route.ts";
-import { requestActor } from "../../access/api/system-job.ts";
-import { actorOf } from "../../access/auth/auth.ts";
+import {
+  type ApiReply,
+  type ApiRequest,
+  type Audit,
+  actorOf,
+  type Context,
+  failed,
+  projectIn,
+  projectParams,
+  read,
+  reply,
+  requestActor,
+  route,
+  viaRoute,
+} from "../../access/index.ts";
 import {
   type ApiPreheatPolicy,
   type ApiPreheatPolicyRequest,
   arrayOf,
+  isoTime,
   preheatPolicyRequestSchema,
   preheatPolicySchema,
-} from "../../base/schema/index.ts";
-import { isoTime } from "../../base/schema/time.ts";
-import { storesNothing } from "../../base/settings/projects/virtual.core.ts";
-import { findRuleProblem, hasSameSelectors } from "../../content/tags/rule-matches.ts";
+  storesNothing,
+} from "../../base/index.ts";
+import { findRuleProblem, hasSameSelectors } from "../../content/index.ts";
 import { type Instance, nameProblem } from "./instance.core.ts";
 import type { PreheatDeps } from "./open-provider.ts";
 import { deletePolicy, savePolicy } from "./policies.ts";

@@ -3,17 +3,22 @@
 
 import { type Env, err, ok } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
-import type { Actor } from "../../base/events/actor.ts";
-import type { EventConsumer } from "../../base/events/consumer.ts";
-import { createCursor, cursors } from "../../base/events/cursors.ts";
-import { addExecution, listExecutions } from "../../base/jobs/executions.ts";
-import { isFinal } from "../../base/jobs/jobs.core.ts";
-import { deleteSchedule } from "../../base/jobs/records.store.ts";
-import { checkCron, writeSchedule } from "../../base/jobs/schedules.ts";
-import { takeId } from "../../base/meta/imported-ids.store.ts";
-import { runTransaction } from "../../base/meta/outcome.ts";
-import { findProjectById } from "../../base/settings/projects/projects.store.ts";
-import { projectRecords } from "../../base/settings/projects/tables.store.ts";
+import {
+  type Actor,
+  addExecution,
+  checkCron,
+  createCursor,
+  cursors,
+  deleteSchedule,
+  type EventConsumer,
+  findProjectById,
+  isFinal,
+  listExecutions,
+  projectRecords,
+  runTransaction,
+  takeId,
+  writeSchedule,
+} from "../../base/index.ts";
 import type { Outcome } from "./instances.ts";
 import { followsEvents, type Policy, type PolicyFields } from "./policy.core.ts";
 import {

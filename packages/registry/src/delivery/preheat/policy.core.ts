@@ -2,8 +2,7 @@
 
 import type { Result } from "@sampan/env";
 import { isObject, tryParseJson } from "@sampan/env/parse";
-import type { ProjectName } from "../../base/core/project-name.ts";
-import { parseSelector } from "../../base/core/selector.ts";
+import { type ProjectName, parseSelector } from "../../base/index.ts";
 import { invalid } from "./instance.core.ts";
 
 export type Trigger =

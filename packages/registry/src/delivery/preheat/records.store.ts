@@ -1,15 +1,23 @@
 // The records of preheating. Executions and tasks are those of the shared job queue.
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
-import { cursors } from "../../base/events/cursors.ts";
-import type { EventBody } from "../../base/events/event.ts";
-import { createOutbox } from "../../base/events/outbox.ts";
-import { deleteSchedule } from "../../base/jobs/records.store.ts";
-import { fields, single, u32 } from "../../base/meta/key-formats.ts";
-import { isSequenceNumber } from "../../base/meta/settings.ts";
-import { empty, json, type Repair, table } from "../../base/meta/table.ts";
-import { type ListOptions, listValues } from "../../base/meta/table-scans.ts";
-import { projectIds } from "../../base/settings/projects/tables.store.ts";
+import {
+  createOutbox,
+  cursors,
+  deleteSchedule,
+  type EventBody,
+  empty,
+  fields,
+  isSequenceNumber,
+  json,
+  type ListOptions,
+  listValues,
+  projectIds,
+  type Repair,
+  single,
+  table,
+  u32,
+} from "../../base/index.ts";
 import { builtIn, type Instance } from "./instance.core.ts";
 import type { Policy } from "./policy.core.ts";
 

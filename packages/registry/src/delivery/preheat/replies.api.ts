@@ -1,11 +1,21 @@
 // The responses that the preheat routes share.
 
 import type { Result } from "@sampan/env";
-import { commitFailed, failed } from "../../access/api/failure.ts";
-import { comparatorOf, matcherOf, parseFilter } from "../../access/api/filter.ts";
-import { type PageQuery, pagedReply, pageOf, pageQuery } from "../../access/api/paging.ts";
-import type { ApiReply, ApiRequest, ListReply } from "../../access/api/route.ts";
-import type { CommitFailure } from "../../base/meta/outcome.ts";
+import {
+  type ApiReply,
+  type ApiRequest,
+  commitFailed,
+  comparatorOf,
+  failed,
+  type ListReply,
+  matcherOf,
+  type PageQuery,
+  pagedReply,
+  pageOf,
+  pageQuery,
+  parseFilter,
+} from "../../access/index.ts";
+import type { CommitFailure } from "../../base/index.ts";
 import type { PreheatFailure } from "./records.store.ts";
 
 export const listQuery = {

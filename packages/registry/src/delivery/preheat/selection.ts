@@ -2,21 +2,19 @@
 
 import type { Reader, Snapshot } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import { preheatUser } from "../../access/auth/tokens/preheat-credential.ts";
-import { effectiveProject } from "../../base/settings/policies/policy.store.ts";
-import type { Project } from "../../base/settings/projects/projects.store.ts";
-import type { PullCheck } from "../../content/distribution/pull-check.ts";
-import type { ManifestKinds } from "../../content/manifests/manifest-kinds.ts";
-import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
-import { listManifests, statManifest } from "../../content/manifests/manifests.ts";
-import { listRepositoryNames } from "../../content/repositories/repositories.ts";
-import { lazyTagOf, resolveLazyTag } from "../../content/tags/lazy-tags.ts";
+import { preheatUser } from "../../access/index.ts";
+import { effectiveProject, type Project } from "../../base/index.ts";
 import {
-  compileFilters,
-  type Filters,
-  subjectOfTag,
-} from "../../remote/replication/policies/filters.core.ts";
-import { readArtifact } from "../../remote/replication/transfer/local-source.store.ts";
+  lazyTagOf,
+  listManifests,
+  listRepositoryNames,
+  type ManifestKinds,
+  type ManifestOf,
+  type PullCheck,
+  resolveLazyTag,
+  statManifest,
+} from "../../content/index.ts";
+import { compileFilters, type Filters, readArtifact, subjectOfTag } from "../../remote/index.ts";
 import { type Policy, selectsModels } from "./policy.core.ts";
 
 export interface Image extends ManifestOf {

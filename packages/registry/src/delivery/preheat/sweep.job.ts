@@ -1,9 +1,7 @@
 // Deletes the executions, tasks and logs of a deleted preheat policy.
 
 import type { Store } from "@sampan/kv/txn";
-import { listExecutions, sweepExecutions } from "../../base/jobs/executions.ts";
-import type { JobKind } from "../../base/jobs/job-kind.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { type JobKind, listExecutions, sweepExecutions, withSnapshot } from "../../base/index.ts";
 import { preheatJob, scheduleJob, sweepJob } from "./records.store.ts";
 
 export function createSweepJob(store: Store): JobKind {

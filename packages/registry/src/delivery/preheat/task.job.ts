@@ -3,10 +3,14 @@
 import { err, IoError, ok, type Result } from "@sampan/env";
 import { backoffMs } from "@sampan/env/backoff";
 import type { Snapshot } from "@sampan/kv/txn";
-import { createPreheatCredentials } from "../../access/auth/tokens/preheat-credential.ts";
-import { FinalJobError, type JobContext, type JobKind } from "../../base/jobs/job-kind.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { findProjectById } from "../../base/settings/projects/projects.store.ts";
+import { createPreheatCredentials } from "../../access/index.ts";
+import {
+  FinalJobError,
+  findProjectById,
+  type JobContext,
+  type JobKind,
+  withSnapshot,
+} from "../../base/index.ts";
 import {
   isEnabled,
   type OpenedProvider,

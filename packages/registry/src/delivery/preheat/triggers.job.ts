@@ -4,29 +4,26 @@
 import { err, ok, type Result } from "@sampan/env";
 import type { Snapshot } from "@sampan/kv/txn";
 import {
+  addExecution,
+  type CommitFailure,
   consumersOfTable,
   type EventConsumer,
   type EventConsumerGroup,
-} from "../../base/events/consumer.ts";
-import type { LogEvent } from "../../base/events/event.ts";
-import {
-  addExecution,
+  type Execution,
   type ExecutionRequest,
+  findProjectById,
+  isFinal,
+  type JobKind,
+  type LogEvent,
   listExecutions,
   startExecution,
   sweepExecutions,
+  type Trigger,
   tasksMax,
-} from "../../base/jobs/executions.ts";
-import type { JobKind } from "../../base/jobs/job-kind.ts";
-import { isFinal } from "../../base/jobs/jobs.core.ts";
-import type { Execution, Trigger } from "../../base/jobs/records.store.ts";
-import type { CommitFailure } from "../../base/meta/outcome.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { findProjectById } from "../../base/settings/projects/projects.store.ts";
-import { copyChangeIn } from "../../content/manifests/copy-events.ts";
-import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
-import { findRuleProblem } from "../../content/tags/rule-matches.ts";
-import { labelledArtifact } from "../../remote/replication/workers/consumer.ts";
+  withSnapshot,
+} from "../../base/index.ts";
+import { copyChangeIn, findRuleProblem, type ManifestOf } from "../../content/index.ts";
+import { labelledArtifact } from "../../remote/index.ts";
 import { isEnabled, type PreheatDeps, whyDisabled } from "./open-provider.ts";
 import { followsEvents, type Policy, selectorsOf } from "./policy.core.ts";
 import {

@@ -1,9 +1,7 @@
 // The times of an artifact at both ends of what a wrong clock allows (base/meta/ages/ages.ts).
 
-import type { Ages } from "../../base/meta/ages/ages.ts";
-import type { Candidate } from "../../content/artifacts/candidates/candidate.core.ts";
-import { withTimes } from "../../content/artifacts/candidates/latest-times.ts";
-import { sparedMs } from "../../content/trash/restored.store.ts";
+import type { Ages } from "../../base/index.ts";
+import { type Candidate, sparedMs, withTimes } from "../../content/index.ts";
 import type { Item } from "./evaluation.core.ts";
 
 /** These times decide whether it displaces others. */

@@ -1,8 +1,7 @@
 // Adds the repositories that a saved policy would empty to the reply.
 
-import type { ApiReply, ApiRequest } from "../../access/api/route.ts";
-import { withWarnings } from "../../access/api/unapplied.ts";
-import { type ApiSavedRetention, preferEmptied } from "../../base/schema/index.ts";
+import { type ApiReply, type ApiRequest, withWarnings } from "../../access/index.ts";
+import { type ApiSavedRetention, preferEmptied } from "../../base/index.ts";
 import type { Emptied } from "./emptied.ts";
 
 /** These fit the limits of `withWarnings`. The body has the remaining names. */

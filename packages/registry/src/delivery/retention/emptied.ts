@@ -2,10 +2,8 @@
 
 import { AssertionError, type Env, errorMessage } from "@sampan/env";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { readMinimums } from "../../base/settings/policies/policy.store.ts";
-import type { Rule } from "../../base/settings/policies/rules.core.ts";
-import { listRepositoryNames } from "../../content/repositories/repositories.ts";
+import { type Rule, readMinimums, withSnapshot } from "../../base/index.ts";
+import { listRepositoryNames } from "../../content/index.ts";
 import { isEmptied, rulesFor } from "./evaluation.core.ts";
 import { type Evaluator, evaluatePart } from "./part.ts";
 import { createPause } from "./pause.ts";

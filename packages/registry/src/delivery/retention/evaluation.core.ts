@@ -2,12 +2,13 @@
 // applies its template to those. Whatever any rule retains is retained.
 
 import type { RepositoryName, Tag } from "@sampan/oci/model";
-import type { TagVersion } from "../../base/core/loose-version.ts";
-import { parseSelector } from "../../base/core/selector.ts";
-import type { RetentionSelector, Rule } from "../../base/settings/policies/rules.core.ts";
-import type { Candidate } from "../../content/artifacts/candidates/candidate.core.ts";
-import type { KnownCache } from "../../content/pulls/known-cache.core.ts";
-import type { PullLoss } from "../../content/pulls/tables.store.ts";
+import {
+  parseSelector,
+  type RetentionSelector,
+  type Rule,
+  type TagVersion,
+} from "../../base/index.ts";
+import type { Candidate, KnownCache, PullLoss } from "../../content/index.ts";
 import { isRange, type PolicyFields } from "./policy.core.ts";
 import { mayStillServe, type SilentCache, silentCachesFor } from "./silent-caches.core.ts";
 import { contendersAmong, highestOf, rangeTestOf, versionBy } from "./versions.core.ts";

@@ -5,12 +5,15 @@
 
 import { AssertionError, errorMessage } from "@sampan/env";
 import type { RepositoryName } from "@sampan/oci/model";
-import { listExecutions } from "../../base/jobs/executions.ts";
-import { FinalJobError, type JobContext } from "../../base/jobs/job-kind.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { readMinimums } from "../../base/settings/policies/policy.store.ts";
-import type { Rule } from "../../base/settings/policies/rules.core.ts";
-import { listRepositoryNames } from "../../content/repositories/repositories.ts";
+import {
+  FinalJobError,
+  type JobContext,
+  listExecutions,
+  type Rule,
+  readMinimums,
+  withSnapshot,
+} from "../../base/index.ts";
+import { listRepositoryNames } from "../../content/index.ts";
 import { isEmptied, rulesFor } from "./evaluation.core.ts";
 import { deleteHistory, History } from "./history.ts";
 import { PackedManifests } from "./packed-manifests.core.ts";

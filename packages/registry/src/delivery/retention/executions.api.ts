@@ -1,25 +1,38 @@
 // Harbor's routes for the executions of a retention policy, their tasks and the tasks' logs.
 
 import type { XStatic } from "typebox/schema";
-import { commitFailed, failed } from "../../access/api/failure.ts";
-import { type PageQuery, pagedReply, pageOf, pageQuery } from "../../access/api/paging.ts";
-import type { ApiReply, ApiRequest, Context, ListReply } from "../../access/api/route.ts";
-import { read, reply, route } from "../../access/api/route.ts";
-import { requestActor } from "../../access/api/system-job.ts";
-import { listExecutions, stopExecution } from "../../base/jobs/executions.ts";
-import { type Execution, jobExecutions } from "../../base/jobs/records.store.ts";
-import { isSequenceNumber } from "../../base/meta/settings.ts";
-import { pathParams } from "../../base/schema/api.ts";
+import {
+  type ApiReply,
+  type ApiRequest,
+  type Context,
+  commitFailed,
+  failed,
+  type ListReply,
+  type PageQuery,
+  pagedReply,
+  pageOf,
+  pageQuery,
+  read,
+  reply,
+  requestActor,
+  route,
+} from "../../access/index.ts";
 import {
   type ApiRetentionExecution,
   type ApiRetentionTask,
   arrayOf,
+  type Execution,
+  isoTime,
+  isSequenceNumber,
+  jobExecutions,
+  listExecutions,
+  pathParams,
   retentionExecutionSchema,
   retentionTaskSchema,
   startRetentionSchema,
+  stopExecution,
   stopRetentionSchema,
-} from "../../base/schema/index.ts";
-import { isoTime } from "../../base/schema/time.ts";
+} from "../../base/index.ts";
 import {
   type PolicyParams,
   policyParams,

@@ -6,7 +6,7 @@ import { IoError } from "@sampan/env";
 import { parseDuration, parseJson, parsePrintedDate } from "@sampan/env/parse";
 import { type Descriptor, type Digest, mediaTypes, parseManifest } from "@sampan/oci/model";
 import type { RemoteRepository } from "@sampan/oci/remote";
-import type { Candidate } from "../../content/artifacts/candidates/candidate.core.ts";
+import type { Candidate } from "../../content/index.ts";
 import { unreadableExpiry } from "./evaluation.core.ts";
 
 const keys = ["sampan.expires", "quay.expires-after"];

@@ -2,11 +2,10 @@
 
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { Feature } from "../../access/api/feature.ts";
-import { withDeps } from "../../access/api/route.ts";
-import type { JobKind } from "../../base/jobs/job-kind.ts";
-import type { OpenLocalRepository } from "../../content/repositories/local-repository.ts";
-import type { Connect } from "../../remote/registries/connection.ts";
+import { type Feature, withDeps } from "../../access/index.ts";
+import type { JobKind } from "../../base/index.ts";
+import type { OpenLocalRepository } from "../../content/index.ts";
+import type { Connect } from "../../remote/index.ts";
 import { executionRoutes } from "./executions.api.ts";
 import { policyRoutes } from "./policies.api.ts";
 import { createProjectCleanup } from "./policies.ts";

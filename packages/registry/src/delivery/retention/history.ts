@@ -2,12 +2,15 @@
 
 import { IoError, ok } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
-import type { Actor } from "../../base/events/actor.ts";
-import { createOutbox } from "../../base/events/outbox.ts";
-import { listExecutions, sweepExecutions } from "../../base/jobs/executions.ts";
-import { runTransaction } from "../../base/meta/outcome.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { deletePage } from "../../base/meta/table-scans.ts";
+import {
+  type Actor,
+  createOutbox,
+  deletePage,
+  listExecutions,
+  runTransaction,
+  sweepExecutions,
+  withSnapshot,
+} from "../../base/index.ts";
 import { rulesFor } from "./evaluation.core.ts";
 import { apiRule, type Policy } from "./policy.core.ts";
 import {

@@ -4,15 +4,15 @@
 import { type Env, trustedTime } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { Ages } from "../../base/meta/ages/ages.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import type { Rule } from "../../base/settings/policies/rules.core.ts";
-import type { Candidate } from "../../content/artifacts/candidates/candidate.core.ts";
-import { listCandidates } from "../../content/artifacts/candidates/candidates.store.ts";
-import { atLatest } from "../../content/artifacts/candidates/latest-times.ts";
-import { readImmutableTags } from "../../content/immutability/immutable-tags.store.ts";
-import { listKnownCaches } from "../../content/pulls/caches.store.ts";
-import { readPullLoss } from "../../content/pulls/counters.store.ts";
+import { Ages, type Rule, withSnapshot } from "../../base/index.ts";
+import {
+  atLatest,
+  type Candidate,
+  listCandidates,
+  listKnownCaches,
+  readImmutableTags,
+  readPullLoss,
+} from "../../content/index.ts";
 import { atEarliest } from "./candidate-times.ts";
 import {
   dependsOnPulls,

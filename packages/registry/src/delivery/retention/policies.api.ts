@@ -2,30 +2,36 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { XStatic } from "typebox/schema";
-import { viaRoute } from "../../access/api/audit-state.ts";
-import { authorize } from "../../access/api/authorization.ts";
-import { commitFailed, failed } from "../../access/api/failure.ts";
-import type { ApiReply, ApiRequest, Audit, Context } from "../../access/api/route.ts";
-import { read, reply, route } from "../../access/api/route.ts";
-import { requestActor } from "../../access/api/system-job.ts";
-import { withWarnings } from "../../access/api/unapplied.ts";
-import { jobSchedules } from "../../base/jobs/records.store.ts";
-import type { CommitFailure } from "../../base/meta/outcome.ts";
-import { pathParams } from "../../base/schema/api.ts";
-import type {
-  ApiRetentionMetadata,
-  ApiRetentionPolicy,
-  ApiSavedRetention,
-} from "../../base/schema/index.ts";
 import {
+  type ApiReply,
+  type ApiRequest,
+  type Audit,
+  authorize,
+  type Context,
+  commitFailed,
+  failed,
+  read,
+  reply,
+  requestActor,
+  route,
+  viaRoute,
+  withWarnings,
+} from "../../access/index.ts";
+import {
+  type ApiRetentionMetadata,
+  type ApiRetentionPolicy,
+  type ApiSavedRetention,
+  type CommitFailure,
+  isoTime,
+  jobSchedules,
+  pathParams,
   retentionMetadataSchema,
   retentionPolicySchema,
   retentionTemplates,
   savedRetentionSchema,
   withStoredVersions,
-} from "../../base/schema/index.ts";
-import { isoTime } from "../../base/schema/time.ts";
-import type { OpenLocalRepository } from "../../content/repositories/local-repository.ts";
+} from "../../base/index.ts";
+import type { OpenLocalRepository } from "../../content/index.ts";
 import { withEmptied } from "./emptied.api.ts";
 import {
   deletePolicy,

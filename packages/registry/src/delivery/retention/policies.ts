@@ -4,21 +4,26 @@
 import { isDeepStrictEqual } from "node:util";
 import { type Env, err, ok, type Result } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
-import type { Actor } from "../../base/events/actor.ts";
-import type { EventConsumer } from "../../base/events/consumer.ts";
-import { createOutbox } from "../../base/events/outbox.ts";
-import { addExecution, lineUpForJobNumbers, listExecutions } from "../../base/jobs/executions.ts";
-import { isFinal } from "../../base/jobs/jobs.core.ts";
-import { deleteSchedule } from "../../base/jobs/records.store.ts";
-import { checkCron, writeSchedule } from "../../base/jobs/schedules.ts";
-import { idSequences, takeId } from "../../base/meta/imported-ids.store.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { lineUpForNumber } from "../../base/meta/settings.ts";
 import {
+  type Actor,
+  addExecution,
+  type CommitFailure,
+  checkCron,
+  createOutbox,
+  deleteSchedule,
+  type EventConsumer,
   findProjectById,
+  idSequences,
+  isFinal,
+  lineUpForJobNumbers,
+  lineUpForNumber,
+  listExecutions,
   type Project,
   putProjectMetadata,
-} from "../../base/settings/projects/projects.store.ts";
+  runTransaction,
+  takeId,
+  writeSchedule,
+} from "../../base/index.ts";
 import type { Policy, PolicyFields } from "./policy.core.ts";
 import {
   findPolicy,

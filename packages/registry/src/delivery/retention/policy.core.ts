@@ -1,9 +1,12 @@
 // A retention policy and its rules, as they are stored and as the API and events show them.
 
-import type { ProjectName } from "../../base/core/project-name.ts";
-import { markOf } from "../../base/core/selector.ts";
-import type { ApiRetentionRule } from "../../base/schema/index.ts";
-import type { RetentionSelector, Rule } from "../../base/settings/policies/rules.core.ts";
+import {
+  type ApiRetentionRule,
+  markOf,
+  type ProjectName,
+  type RetentionSelector,
+  type Rule,
+} from "../../base/index.ts";
 
 export interface PolicyFields {
   readonly rules: readonly Rule[];

@@ -3,22 +3,25 @@
 
 import type { Digest } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
-import type { ApiReply, ApiRequest, Context } from "../../access/api/route.ts";
-import { read, reply, route } from "../../access/api/route.ts";
-import { Ages } from "../../base/meta/ages/ages.ts";
-import { type ApiPullTimes, askedSitesMax, pullTimesSchema } from "../../base/schema/index.ts";
 import {
+  type ApiReply,
+  type ApiRequest,
+  type Context,
+  read,
+  reply,
+  route,
+} from "../../access/index.ts";
+import { Ages, type ApiPullTimes, askedSitesMax, pullTimesSchema } from "../../base/index.ts";
+import {
+  atLatest,
   type CandidatePage,
   listCandidates,
-} from "../../content/artifacts/candidates/candidates.store.ts";
-import { atLatest } from "../../content/artifacts/candidates/latest-times.ts";
-import {
   type RepositoryParams,
   repositoryParams,
   repositoryPath,
   resolveRepository,
-} from "../../content/artifacts/path-params.api.ts";
-import type { Connect } from "../../remote/registries/connection.ts";
+} from "../../content/index.ts";
+import type { Connect } from "../../remote/index.ts";
 import { createReplicaPulls } from "./replica-pulls.ts";
 
 interface Deps {

@@ -5,14 +5,20 @@
 
 import type { Range, Reader, Snapshot } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import type { EventBody } from "../../base/events/event.ts";
-import { deleteSchedule } from "../../base/jobs/records.store.ts";
-import { fields, u32 } from "../../base/meta/key-formats.ts";
-import { isSequenceNumber } from "../../base/meta/settings.ts";
-import { json, type Repair, table } from "../../base/meta/table.ts";
-import { findRow, scanValues } from "../../base/meta/table-scans.ts";
-import { plainText } from "../../base/meta/value-formats.ts";
-import { projectRecords } from "../../base/settings/projects/tables.store.ts";
+import {
+  deleteSchedule,
+  type EventBody,
+  fields,
+  findRow,
+  isSequenceNumber,
+  json,
+  plainText,
+  projectRecords,
+  type Repair,
+  scanValues,
+  table,
+  u32,
+} from "../../base/index.ts";
 import type { Policy } from "./policy.core.ts";
 
 export const retentionJob = "RETENTION";

@@ -5,42 +5,41 @@ import { isDeepStrictEqual } from "node:util";
 import type { Env } from "@sampan/env";
 import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import type { Cause } from "../../base/core/cause.ts";
-import { FinalJobError } from "../../base/jobs/job-kind.ts";
-import { Ages } from "../../base/meta/ages/ages.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { readMinimums } from "../../base/settings/policies/policy.store.ts";
-import type { Rule } from "../../base/settings/policies/rules.core.ts";
-import { findProjectById } from "../../base/settings/projects/projects.store.ts";
-import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
-import type { Candidate } from "../../content/artifacts/candidates/candidate.core.ts";
-import { hasChanged } from "../../content/artifacts/candidates/candidates.store.ts";
-import { addBlobSizes } from "../../content/artifacts/candidates/freed-bytes.store.ts";
 import {
+  Ages,
+  type Cause,
+  FinalJobError,
+  findProjectById,
+  type Rule,
+  readConfiguration,
+  readMinimums,
+  withSnapshot,
+} from "../../base/index.ts";
+import {
+  addBlobSizes,
+  type Candidate,
   deleteArtifact,
-  immutableIn,
-} from "../../content/artifacts/deletion/artifact-removal.store.ts";
-import {
+  deleteTagUnless,
+  findOrigin,
+  hasChanged,
+  hasParent,
+  type ImmutableTags,
   type IsChildKept,
-  planDeletion,
-} from "../../content/artifacts/deletion/dependants.store.ts";
-import { hasParent, manifestName } from "../../content/gc/untagged.store.ts";
-import type { ImmutableTags } from "../../content/immutability/immutable-tags.store.ts";
-import { findOrigin } from "../../content/manifests/lazy-copies.ts";
-import {
+  immutableIn,
+  lastPushMs,
+  lockPulls,
   type ManifestOf,
   manifestLinks,
+  manifestName,
+  type OpenLocalRepository,
+  type PullLoss,
+  planDeletion,
+  readLastPulls,
+  readPullLoss,
+  readSparedUntil,
   tagRecords,
-} from "../../content/manifests/manifest-records.ts";
-import { deleteTagUnless } from "../../content/manifests/manifest-removal.ts";
-import { lastPushMs } from "../../content/manifests/repeated-pushes.ts";
-import { readPullLoss } from "../../content/pulls/counters.store.ts";
-import { lockPulls, readLastPulls } from "../../content/pulls/pull-times.store.ts";
-import type { PullLoss } from "../../content/pulls/tables.store.ts";
-import type { OpenLocalRepository } from "../../content/repositories/local-repository.ts";
-import { readSparedUntil } from "../../content/trash/restored.store.ts";
-import { spareCopies } from "../../remote/replication/deletion/copy-records.ts";
-import type { Policy } from "../../remote/replication/policies/policy.core.ts";
+} from "../../content/index.ts";
+import { type Policy, spareCopies } from "../../remote/index.ts";
 import { type Item, itemsOf } from "./evaluation.core.ts";
 import type { PackedManifests } from "./packed-manifests.core.ts";
 import { findPolicy, type RunParameters } from "./records.store.ts";

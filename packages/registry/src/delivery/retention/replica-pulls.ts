@@ -8,13 +8,16 @@ import { hash } from "node:crypto";
 import { type Env, errorMessage, IoError } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { type ApiPullTimes, askedSitesMax } from "../../base/schema/index.ts";
-import type { Connect } from "../../remote/registries/connection.ts";
-import { findReducedFrom } from "../../remote/replication/deletion/copy-records.ts";
-import { compileFilters, destinationOf } from "../../remote/replication/policies/filters.core.ts";
-import { listPolicies } from "../../remote/replication/policies/policies.store.ts";
-import { type Policy, replicatesDeletions } from "../../remote/replication/policies/policy.core.ts";
+import { type ApiPullTimes, askedSitesMax, withSnapshot } from "../../base/index.ts";
+import {
+  type Connect,
+  compileFilters,
+  destinationOf,
+  findReducedFrom,
+  listPolicies,
+  type Policy,
+  replicatesDeletions,
+} from "../../remote/index.ts";
 
 export interface ReplicaPulls {
   /** The last pull of each digest at any replica, on this registry's clock. */

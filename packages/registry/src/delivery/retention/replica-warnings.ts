@@ -1,9 +1,8 @@
 // Warns the author of a rule by pull time about replicas whose pulls it may not see.
 
 import type { Snapshot } from "@sampan/kv/txn";
-import { listRepositoryNames } from "../../content/repositories/repositories.ts";
-import { findRemoteRegistry } from "../../remote/registries/remote-registries.store.ts";
-import { compileFilters } from "../../remote/replication/policies/filters.core.ts";
+import { listRepositoryNames } from "../../content/index.ts";
+import { compileFilters, findRemoteRegistry } from "../../remote/index.ts";
 import { dependsOnPulls } from "./evaluation.core.ts";
 import { findPolicy } from "./records.store.ts";
 import { listDeletingPolicies } from "./replica-pulls.ts";

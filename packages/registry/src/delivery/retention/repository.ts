@@ -5,14 +5,8 @@
 // artifacts of the repository is also among the newest K of its part.
 
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import type { Cause } from "../../base/core/cause.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import type { Rule } from "../../base/settings/policies/rules.core.ts";
-import type { Candidate } from "../../content/artifacts/candidates/candidate.core.ts";
-import { userOf } from "../../content/artifacts/candidates/freed-bytes.store.ts";
-import { markNow } from "../../content/gc/mark-phase.store.ts";
-import type { PullLoss } from "../../content/pulls/tables.store.ts";
-import { hasTrash } from "../../content/trash/entries/capture.store.ts";
+import { type Cause, type Rule, withSnapshot } from "../../base/index.ts";
+import { type Candidate, hasTrash, markNow, type PullLoss, userOf } from "../../content/index.ts";
 import { youthOf } from "./candidate-times.ts";
 import { dependsOnPulls, type Item, lossEndsMs, rulesFor, selectorOf } from "./evaluation.core.ts";
 import type { PackedManifests } from "./packed-manifests.core.ts";

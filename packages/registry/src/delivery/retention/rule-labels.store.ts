@@ -5,13 +5,14 @@ import { isDeepStrictEqual } from "node:util";
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import type { Rule } from "../../base/settings/policies/rules.core.ts";
-import { findProjectById } from "../../base/settings/projects/projects.store.ts";
-import type { Candidate } from "../../content/artifacts/candidates/candidate.core.ts";
-import { labelsOfArtifacts } from "../../content/labels/artifact-labels.store.ts";
-import { findLabelsNamed } from "../../content/labels/labels.store.ts";
-import { manifestLabels } from "../../content/labels/tables.store.ts";
-import { manifestLinks } from "../../content/manifests/manifest-records.ts";
+import { findProjectById, type Rule } from "../../base/index.ts";
+import {
+  type Candidate,
+  findLabelsNamed,
+  labelsOfArtifacts,
+  manifestLabels,
+  manifestLinks,
+} from "../../content/index.ts";
 import { labelNamesOf, type Policy } from "./policy.core.ts";
 import { findPolicy } from "./records.store.ts";
 

@@ -2,12 +2,13 @@
 // already stored stops the run.
 
 import type { Snapshot } from "@sampan/kv/txn";
-import type { Rule } from "../../base/settings/policies/rules.core.ts";
-import { findProjectById } from "../../base/settings/projects/projects.store.ts";
-import { storesNothing } from "../../base/settings/projects/virtual.core.ts";
-import { selectorsOf } from "../../content/immutability/immutability.core.ts";
-import { listImmutableRules } from "../../content/immutability/immutable-tags.store.ts";
-import { findRuleProblem, hasSameSelectors } from "../../content/tags/rule-matches.ts";
+import { findProjectById, type Rule, storesNothing } from "../../base/index.ts";
+import {
+  findRuleProblem,
+  hasSameSelectors,
+  listImmutableRules,
+  selectorsOf,
+} from "../../content/index.ts";
 import type { Policy } from "./policy.core.ts";
 import { findPolicy } from "./records.store.ts";
 

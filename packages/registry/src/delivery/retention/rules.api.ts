@@ -5,12 +5,13 @@
 import { err, ok, type Result } from "@sampan/env";
 import {
   type ApiRetentionRule,
+  type RetentionSelector,
   type RetentionTemplate,
+  type Rule,
   readsVersions,
   retentionRulesMax,
   retentionTemplates,
-} from "../../base/schema/index.ts";
-import type { RetentionSelector, Rule } from "../../base/settings/policies/rules.core.ts";
+} from "../../base/index.ts";
 import {
   type Decorations,
   hasOwnFields,

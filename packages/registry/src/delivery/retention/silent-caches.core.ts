@@ -2,12 +2,8 @@
 // looks like one that is idle or gone for good, so what was in use when it fell silent stays, for a
 // limited time.
 
-import type { Rule } from "../../base/settings/policies/rules.core.ts";
-import {
-  cacheTimeStepMs,
-  isSilent,
-  type KnownCache,
-} from "../../content/pulls/known-cache.core.ts";
+import type { Rule } from "../../base/index.ts";
+import { cacheTimeStepMs, isSilent, type KnownCache } from "../../content/index.ts";
 
 const dayMs = 24 * 3_600_000;
 /** A cache counts as gone if its silence outlasts a rule's window by this time. */

@@ -6,11 +6,13 @@
 import {
   asSemver,
   looseVersionOf,
+  type Matcher,
+  type RetentionSelector,
+  type Rule,
   type TagVersion,
+  versionOf,
   withoutVariant,
-} from "../../base/core/loose-version.ts";
-import { type Matcher, versionOf } from "../../base/core/selector.ts";
-import type { RetentionSelector, Rule } from "../../base/settings/policies/rules.core.ts";
+} from "../../base/index.ts";
 
 /** Returns null if the rule cannot rank the tag. */
 export function versionBy({ looseVersions }: Rule, tag: string): TagVersion | null {

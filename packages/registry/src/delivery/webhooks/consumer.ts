@@ -6,15 +6,20 @@
 
 import type { Counter, Env } from "@sampan/env";
 import type { Reader, Transaction } from "@sampan/kv/txn";
-import type { ProjectName } from "../../base/core/project-name.ts";
-import type { EventConsumer, EventConsumerGroup } from "../../base/events/consumer.ts";
-import { cursors, putCursor } from "../../base/events/cursors.ts";
-import type { LogEvent } from "../../base/events/event.ts";
-import { firstSeqsOf, projectOfEvent } from "../../base/events/event-index.ts";
-import { ignoreUnreadable } from "../../base/meta/record-bytes.ts";
-import type { WebhookEventType } from "../../base/schema/webhook.ts";
-import { findProject } from "../../base/settings/projects/projects.store.ts";
-import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
+import {
+  cursors,
+  type EventConsumer,
+  type EventConsumerGroup,
+  findProject,
+  firstSeqsOf,
+  ignoreUnreadable,
+  type LogEvent,
+  type ProjectName,
+  projectOfEvent,
+  putCursor,
+  readConfiguration,
+  type WebhookEventType,
+} from "../../base/index.ts";
 import {
   cursorName,
   findPolicy,

@@ -4,23 +4,31 @@
 import { err } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
-import { failed } from "../../access/api/failure.ts";
-import { type PageQuery, pageQuery } from "../../access/api/paging.ts";
-import type { ApiReply, ApiRequest, Context, ListReply } from "../../access/api/route.ts";
-import { projectParams, reply, route } from "../../access/api/route.ts";
-import { requestActor } from "../../access/api/system-job.ts";
-import { pathParams } from "../../base/schema/api.ts";
-import { arrayOf } from "../../base/schema/index.ts";
-import { isoTime } from "../../base/schema/time.ts";
+import {
+  type ApiReply,
+  type ApiRequest,
+  type Context,
+  failed,
+  type ListReply,
+  type PageQuery,
+  pageQuery,
+  projectParams,
+  reply,
+  requestActor,
+  route,
+} from "../../access/index.ts";
 import {
   type ApiWebhookExecution,
   type ApiWebhookJob,
   type ApiWebhookTask,
+  arrayOf,
+  isoTime,
+  pathParams,
   webhookExecutionSchema,
   webhookFormats,
   webhookJobSchema,
   webhookTaskSchema,
-} from "../../base/schema/webhook.ts";
+} from "../../base/index.ts";
 import { listQuery, listReply, replyTo } from "../preheat/replies.api.ts";
 import type { Delivery } from "./delivery.core.ts";
 import { bodyOf } from "./formats.core.ts";

@@ -3,7 +3,7 @@
 import type { TrustedTime } from "@sampan/env";
 import { backoffMs } from "@sampan/env/backoff";
 import { isDueAt, isFuture } from "@sampan/env/deadlines";
-import type { WebhookEventType } from "../../base/schema/webhook.ts";
+import type { WebhookEventType } from "../../base/index.ts";
 import type { Format } from "./policy.core.ts";
 
 /** The waiting deliveries of a target that is down. Further events are dropped and counted. */

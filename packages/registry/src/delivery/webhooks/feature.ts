@@ -3,10 +3,8 @@
 import type { Env } from "@sampan/env";
 import { bindChecks } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
-import type { Feature } from "../../access/api/feature.ts";
-import { withDeps } from "../../access/api/route.ts";
-import { createAddressGuard } from "../../base/http/address-guard.ts";
-import type { Network } from "../../base/http/networks.ts";
+import { type Feature, withDeps } from "../../access/index.ts";
+import { createAddressGuard, type Network } from "../../base/index.ts";
 import { createWebhookConsumer } from "./consumer.ts";
 import { deliveryRoutes } from "./deliveries.api.ts";
 import { policyRoutes } from "./policies.api.ts";

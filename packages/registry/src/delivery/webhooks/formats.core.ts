@@ -1,6 +1,6 @@
 // Turns a message into the body of a request: in Harbor's three formats, or as a sentence for a chat.
 
-import type { WebhookEventType } from "../../base/schema/webhook.ts";
+import type { WebhookEventType } from "../../base/index.ts";
 import { type Format, type PolicyRef, systemScope } from "./policy.core.ts";
 
 /** Harbor's default format, from which the others are derived. */

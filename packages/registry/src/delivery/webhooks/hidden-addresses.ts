@@ -3,14 +3,14 @@
 
 import { type Env, ok, type Result } from "@sampan/env";
 import type { Entry, Reader, Store } from "@sampan/kv/txn";
-import { ensureKey } from "../../access/keys/open-keys.store.ts";
-import { readRing } from "../../access/keys/rings.store.ts";
-import { openSecret, type Secret, sealWith } from "../../access/keys/sealed-secrets.ts";
-import type { CommitFailure } from "../../base/meta/outcome.ts";
-import { readable } from "../../base/meta/record-bytes.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import type { Table } from "../../base/meta/table.ts";
-import { keptSettings } from "../../base/settings/projects/deleted-projects.store.ts";
+import { ensureKey, openSecret, readRing, type Secret, sealWith } from "../../access/index.ts";
+import {
+  type CommitFailure,
+  keptSettings,
+  readable,
+  type Table,
+  withSnapshot,
+} from "../../base/index.ts";
 import { standInFor, webhookPolicies } from "./policies.store.ts";
 import type { Policy, Target, TargetFields } from "./policy.core.ts";
 import { webhookDeliveries } from "./queues.store.ts";

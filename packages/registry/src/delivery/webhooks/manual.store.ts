@@ -2,9 +2,7 @@
 
 import { err, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { Actor } from "../../base/events/actor.ts";
-import { runTransaction } from "../../base/meta/outcome.ts";
-import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
+import { type Actor, readConfiguration, runTransaction } from "../../base/index.ts";
 import { audit, findPolicy, type Outcome, type WebhookFailure } from "./policies.store.ts";
 import type { PolicyRef } from "./policy.core.ts";
 import { enqueue, findDelivery, findMessage, putDelivery, retryNow } from "./queues.store.ts";

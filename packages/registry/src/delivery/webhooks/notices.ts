@@ -1,6 +1,6 @@
 // Describes an event for people: one sentence, and the page of the portal that shows more.
 
-import type { LogEvent } from "../../base/events/event.ts";
+import type { LogEvent } from "../../base/index.ts";
 import type { Notice } from "./formats.core.ts";
 
 const namesMax = 5;

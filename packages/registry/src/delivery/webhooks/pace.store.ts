@@ -3,8 +3,7 @@
 
 import { createHash } from "node:crypto";
 import type { Reader, Transaction } from "@sampan/kv/txn";
-import { readable } from "../../base/meta/record-bytes.ts";
-import { json, table } from "../../base/meta/table.ts";
+import { json, readable, table } from "../../base/index.ts";
 import { rateLimitOf } from "./chat.core.ts";
 import { type Attempt, waitMsMax } from "./delivery.core.ts";
 import { afterResponse, askToSend, noPace, type Pace } from "./pace.core.ts";

@@ -3,16 +3,15 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import type { LogEvent } from "../../base/events/event.ts";
-import { ignoreUnreadable } from "../../base/meta/record-bytes.ts";
-import { reportMediaTypes } from "../../base/schema/index.ts";
-import type { WebhookEventType } from "../../base/schema/webhook.ts";
-import type { Project } from "../../base/settings/projects/projects.store.ts";
-import { findRepository } from "../../content/repositories/repositories.ts";
-import { listTagsOf } from "../../content/tags/tags.ts";
-import { findRemoteRegistry } from "../../remote/registries/remote-registries.store.ts";
-import { findExecution } from "../../remote/replication/executions/executions.store.ts";
-import { findPolicy } from "../../remote/replication/policies/policies.store.ts";
+import {
+  ignoreUnreadable,
+  type LogEvent,
+  type Project,
+  reportMediaTypes,
+  type WebhookEventType,
+} from "../../base/index.ts";
+import { findRepository, listTagsOf } from "../../content/index.ts";
+import { findExecution, findPolicy, findRemoteRegistry } from "../../remote/index.ts";
 import type { Message, Payload } from "./formats.core.ts";
 import { noticeOf } from "./notices.ts";
 

@@ -2,22 +2,35 @@
 
 import { err, type Result } from "@sampan/env";
 import type { Reader, Snapshot } from "@sampan/kv/txn";
-import { viaRoute } from "../../access/api/audit-state.ts";
-import { commitFailed, failed } from "../../access/api/failure.ts";
-import type { ApiReply, ApiRequest, Audit, Context } from "../../access/api/route.ts";
-import { projectIn, projectParams, read, reply, route } from "../../access/api/route.ts";
-import { requestActor } from "../../access/api/system-job.ts";
-import { sealSecret } from "../../access/keys/sealed-secrets.ts";
-import { allowHint, mayBeReachable } from "../../base/http/address-guard.ts";
-import type { IsWithin } from "../../base/http/networks.ts";
-import { pathParams } from "../../base/schema/api.ts";
-import { type ApiWebhookEvents, arrayOf, type Sent } from "../../base/schema/index.ts";
-import { isoTime } from "../../base/schema/time.ts";
 import {
+  type ApiReply,
+  type ApiRequest,
+  type Audit,
+  type Context,
+  commitFailed,
+  failed,
+  projectIn,
+  projectParams,
+  read,
+  reply,
+  requestActor,
+  route,
+  sealSecret,
+  viaRoute,
+} from "../../access/index.ts";
+import {
+  type ApiWebhookEvents,
   type ApiWebhookLastTrigger,
   type ApiWebhookPolicy,
   type ApiWebhookPolicyRequest,
   type ApiWebhookTarget,
+  allowHint,
+  arrayOf,
+  type IsWithin,
+  isoTime,
+  mayBeReachable,
+  pathParams,
+  type Sent,
   webhookEventsSchema,
   webhookEventTypes,
   webhookFormats,
@@ -26,7 +39,7 @@ import {
   webhookPayloadFormats,
   webhookPolicyRequestSchema,
   webhookPolicySchema,
-} from "../../base/schema/webhook.ts";
+} from "../../base/index.ts";
 import { listQuery, listReply, replyTo } from "../preheat/replies.api.ts";
 import { hideAddress, revealAddress } from "./hidden-addresses.ts";
 import { deletePolicy, findPolicy, listPolicies, savePolicy } from "./policies.store.ts";

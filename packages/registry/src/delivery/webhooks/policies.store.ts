@@ -4,19 +4,28 @@
 import { createHash } from "node:crypto";
 import { err, errorCode, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
-import type { Actor } from "../../base/events/actor.ts";
-import { createCursor, cursors } from "../../base/events/cursors.ts";
-import { readHead } from "../../base/events/log.ts";
-import { createOutbox } from "../../base/events/outbox.ts";
-import { takeId } from "../../base/meta/imported-ids.store.ts";
-import { fields, u32 } from "../../base/meta/key-formats.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { scanPages } from "../../base/meta/scan-pages.ts";
-import { isSequenceNumber, nextNumber } from "../../base/meta/settings.ts";
-import { oneSnapshot } from "../../base/meta/snapshot.ts";
-import { json, type Repair, table } from "../../base/meta/table.ts";
-import { listIds, listValues } from "../../base/meta/table-scans.ts";
-import { projectIds } from "../../base/settings/projects/tables.store.ts";
+import {
+  type Actor,
+  type CommitFailure,
+  createCursor,
+  createOutbox,
+  cursors,
+  fields,
+  isSequenceNumber,
+  json,
+  listIds,
+  listValues,
+  nextNumber,
+  oneSnapshot,
+  projectIds,
+  type Repair,
+  readHead,
+  runTransaction,
+  scanPages,
+  table,
+  takeId,
+  u32,
+} from "../../base/index.ts";
 import {
   matchTargets,
   type Policy,

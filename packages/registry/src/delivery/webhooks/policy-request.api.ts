@@ -10,7 +10,7 @@ import {
   webhookFormatOf,
   webhookNotifyTypes,
   webhookPayloadFormats,
-} from "../../base/schema/webhook.ts";
+} from "../../base/index.ts";
 import type { PolicyFields, TargetFields } from "./policy.core.ts";
 
 export function parsePolicy(

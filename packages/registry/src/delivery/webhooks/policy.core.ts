@@ -1,7 +1,6 @@
 // Webhook policies as they are stored.
 
-import type { ProjectName } from "../../base/core/project-name.ts";
-import type { WebhookEventType, WebhookFormat } from "../../base/schema/webhook.ts";
+import type { ProjectName, WebhookEventType, WebhookFormat } from "../../base/index.ts";
 
 export type Format = WebhookFormat;
 

@@ -2,13 +2,20 @@
 
 import { errorCode } from "@sampan/env";
 import type { Reader, Transaction } from "@sampan/kv/txn";
-import { stuckMs } from "../../base/meta/health.ts";
-import { fields, rising, u32 } from "../../base/meta/key-formats.ts";
-import { nextNumber } from "../../base/meta/settings.ts";
-import { millisecondsOf, oneSnapshot } from "../../base/meta/snapshot.ts";
-import { json, type Repair, table } from "../../base/meta/table.ts";
-import { findRow } from "../../base/meta/table-scans.ts";
-import type { WebhookEventType } from "../../base/schema/webhook.ts";
+import {
+  fields,
+  findRow,
+  json,
+  millisecondsOf,
+  nextNumber,
+  oneSnapshot,
+  type Repair,
+  rising,
+  stuckMs,
+  table,
+  u32,
+  type WebhookEventType,
+} from "../../base/index.ts";
 import {
   backlogMax,
   burstMax,

@@ -4,8 +4,7 @@
 import { createHmac } from "node:crypto";
 import { type Env, errorCode, errorMessage, withAnySignal } from "@sampan/env";
 import { createHttpClient, type HttpResponse, readRetryAfter } from "@sampan/oci/remote";
-import { allowHint } from "../../base/http/address-guard.ts";
-import type { IsWithin } from "../../base/http/networks.ts";
+import { allowHint, type IsWithin } from "../../base/index.ts";
 import { failureIn, rateLimitOf } from "./chat.core.ts";
 import { type Attempt, attemptMsMax, outcomeOf } from "./delivery.core.ts";
 import type { Format } from "./policy.core.ts";

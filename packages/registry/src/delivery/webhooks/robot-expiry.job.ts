@@ -3,12 +3,15 @@
 
 import { type Env, ok } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
-import { announceExpiry, expiryOf, scanRobots } from "../../access/robots/robots.store.ts";
-import { type Loop, loop } from "../../base/meta/loop.ts";
-import { runTransaction } from "../../base/meta/outcome.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { scanValues } from "../../base/meta/table-scans.ts";
-import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
+import { announceExpiry, expiryOf, scanRobots } from "../../access/index.ts";
+import {
+  type Loop,
+  loop,
+  readConfiguration,
+  runTransaction,
+  scanValues,
+  withSnapshot,
+} from "../../base/index.ts";
 import { webhookPolicies } from "./policies.store.ts";
 import { systemScope } from "./policy.core.ts";
 

@@ -13,15 +13,19 @@ import {
   trustedTime,
 } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
-import { openSecret } from "../../access/keys/sealed-secrets.ts";
-import type { IsWithin } from "../../base/http/networks.ts";
-import { takeoverMs } from "../../base/jobs/jobs.core.ts";
-import { LeaseWatch } from "../../base/meta/leases.ts";
-import { type Fail, loop, type Next } from "../../base/meta/loop.ts";
-import { ignoreUnreadable } from "../../base/meta/record-bytes.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { listValues } from "../../base/meta/table-scans.ts";
-import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
+import { openSecret } from "../../access/index.ts";
+import {
+  type Fail,
+  type IsWithin,
+  ignoreUnreadable,
+  LeaseWatch,
+  listValues,
+  loop,
+  type Next,
+  readConfiguration,
+  takeoverMs,
+  withSnapshot,
+} from "../../base/index.ts";
 import { type Attempt, isAttemptDue } from "./delivery.core.ts";
 import { bodyOf, contentTypeOf } from "./formats.core.ts";
 import { revealAddress } from "./hidden-addresses.ts";

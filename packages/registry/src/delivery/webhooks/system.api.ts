@@ -1,8 +1,7 @@
 // The webhooks of the system, which have the handlers of a project's under /api/v2.0/system/webhook.
 
-import { viaRoute } from "../../access/api/audit-state.ts";
-import type { Audit, Route, Typed } from "../../access/api/route.ts";
-import { pathParams } from "../../base/schema/api.ts";
+import { type Audit, type Route, type Typed, viaRoute } from "../../access/index.ts";
+import { pathParams } from "../../base/index.ts";
 import type { deliveryRoutes } from "./deliveries.api.ts";
 import {
   audit,

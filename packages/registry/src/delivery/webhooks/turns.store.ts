@@ -3,7 +3,7 @@
 
 import { assert } from "@sampan/env";
 import type { Transaction } from "@sampan/kv/txn";
-import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
+import { readConfiguration } from "../../base/index.ts";
 import {
   type Attempt,
   afterAttempt,

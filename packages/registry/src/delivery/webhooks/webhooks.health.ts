@@ -3,13 +3,16 @@
 import { forEachConcurrently } from "@sampan/env/async";
 import { type HealthCheck, type Problem, shellWord } from "@sampan/env/health";
 import type { Reader, Store } from "@sampan/kv/txn";
-import type { LogEvent } from "../../base/events/event.ts";
-import { type CheckDeps, stuckMs } from "../../base/meta/health.ts";
-import { readReasonToWait } from "../../base/meta/hold.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { listIds } from "../../base/meta/table-scans.ts";
-import { projectIds } from "../../base/settings/projects/tables.store.ts";
-import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
+import {
+  type CheckDeps,
+  type LogEvent,
+  listIds,
+  projectIds,
+  readConfiguration,
+  readReasonToWait,
+  stuckMs,
+  withSnapshot,
+} from "../../base/index.ts";
 import type { Progress } from "./delivery.core.ts";
 import { damagedName, isPlaceholder, listPolicies, webhookPolicies } from "./policies.store.ts";
 import { type Policy, systemScope } from "./policy.core.ts";

@@ -6,52 +6,61 @@
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Snapshot } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
-import { failed } from "../../access/api/failure.ts";
 import {
+  type Admitted,
+  type ApiReply,
+  type ApiRequest,
+  actorOf,
   type Condition,
+  type Context,
   comparatorOf,
   type Filtered,
+  failed,
+  type ListReply,
   matches,
   momentOf,
+  pagedReply,
+  pageQuery,
   parseFilter,
   parseSortKeys,
-} from "../../access/api/filter.ts";
-import { pagedReply, pageQuery } from "../../access/api/paging.ts";
-import type { Admitted, ApiReply, ApiRequest, Context, ListReply } from "../../access/api/route.ts";
-import { projectParams, read, reply, route } from "../../access/api/route.ts";
-import { actorOf } from "../../access/auth/auth.ts";
-import { subjectIn } from "../../access/auth/permissions/permissions.ts";
-import { reachableProjects } from "../../access/auth/permissions/visible-projects.ts";
-import type { ProjectName } from "../../base/core/project-name.ts";
-import { mayInSystem } from "../../base/core/rbac.ts";
+  projectParams,
+  reachableProjects,
+  read,
+  reply,
+  route,
+  subjectIn,
+} from "../../access/index.ts";
 import {
+  type ApiAuditCheck,
+  type ApiEvent,
   allRepositories,
-  coversLimit,
-  limitOf,
-  type RepositoryFilter,
-} from "../../base/core/repository-limit.ts";
-import { auditTermsOf } from "../../base/events/audit-terms.ts";
-import type { LogEvent } from "../../base/events/event.ts";
-import { firstSeqsOf, projectOfEvent } from "../../base/events/event-index.ts";
-import { isExcluded } from "../../base/events/exclusions.ts";
-import { readLink, verifyEvents } from "../../base/events/log.ts";
-import {
-  comparedMax,
-  type EventSearch,
-  type FoundEvents,
-  searchEvents,
-  walkEvents,
-} from "../../base/events/search.ts";
-import { chainStart, type EventTerm } from "../../base/events/tables.ts";
-import type { ApiAuditCheck, ApiEvent } from "../../base/schema/index.ts";
-import {
   arrayOf,
   auditCheckSchema,
+  auditTermsOf,
+  chainStart,
+  comparedMax,
+  coversLimit,
+  type EventSearch,
+  type EventTerm,
   eventSchema,
   eventTypeSchema,
-} from "../../base/schema/index.ts";
-import { findProjectNames, findProjects } from "../../base/settings/projects/projects.store.ts";
-import type { FilteredProject } from "../../content/repositories/repositories.ts";
+  type FoundEvents,
+  findProjectNames,
+  findProjects,
+  firstSeqsOf,
+  isExcluded,
+  type LogEvent,
+  limitOf,
+  mayInSystem,
+  type ProjectName,
+  projectOfEvent,
+  type RepositoryFilter,
+  readLink,
+  searchEvents,
+  verifyEvents,
+  walkEvents,
+} from "../../base/index.ts";
+import type { FilteredProject } from "../../content/index.ts";
 import { apiEvent } from "./event.api.ts";
 import type { EventStreams } from "./event-stream.api.ts";
 import { type Exports, exportFormats } from "./export.api.ts";

@@ -4,10 +4,8 @@
 import { Readable } from "node:stream";
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { revalidateMs } from "../../access/auth/verification/credential-cache.ts";
-import type { LogEvent } from "../../base/events/event.ts";
-import { createEventFollower } from "../../base/events/follow.ts";
-import type { ApiEvent } from "../../base/schema/index.ts";
+import { revalidateMs } from "../../access/index.ts";
+import { type ApiEvent, createEventFollower, type LogEvent } from "../../base/index.ts";
 
 /** Concurrent streams per process. Further clients must retry later. */
 const streamsMax = 128;

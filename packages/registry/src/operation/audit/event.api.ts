@@ -1,9 +1,12 @@
 // Renders an event as an entry of Harbor's audit log.
 
-import { auditTermsOf } from "../../base/events/audit-terms.ts";
-import type { LogEvent, LoginFailureReason } from "../../base/events/event.ts";
-import type { ApiEvent } from "../../base/schema/index.ts";
-import { isoTime } from "../../base/schema/time.ts";
+import {
+  type ApiEvent,
+  auditTermsOf,
+  isoTime,
+  type LogEvent,
+  type LoginFailureReason,
+} from "../../base/index.ts";
 
 /** Returns the fields that every reader sees, and that searches match. */
 export function apiEvent(event: LogEvent): Omit<ApiEvent, "changes"> {

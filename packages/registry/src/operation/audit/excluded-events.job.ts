@@ -2,13 +2,16 @@
 
 import { type Env, ok } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
-import { lowestCursor } from "../../base/events/cursors.ts";
-import { findListingStart, isExcluded } from "../../base/events/exclusions.ts";
-import { readHead } from "../../base/events/log.ts";
-import { purgeEventsBefore } from "../../base/events/purge.ts";
-import { runTransaction } from "../../base/meta/outcome.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { isReadOnly } from "../../base/settings/system/configuration.store.ts";
+import {
+  findListingStart,
+  isExcluded,
+  isReadOnly,
+  lowestCursor,
+  purgeEventsBefore,
+  readHead,
+  runTransaction,
+  withSnapshot,
+} from "../../base/index.ts";
 import { excludedSweep } from "./sweeps.store.ts";
 
 export async function sweepExcluded(env: Env, store: Store, signal: AbortSignal): Promise<void> {

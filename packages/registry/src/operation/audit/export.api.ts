@@ -1,7 +1,7 @@
 // Streams the audit log as a file, oldest entry first. It holds one page in memory at a time.
 
 import { Readable } from "node:stream";
-import { type ApiEvent, changeText, csvLine } from "../../base/schema/index.ts";
+import { type ApiEvent, changeText, csvLine } from "../../base/index.ts";
 
 /** Concurrent exports per process and per account. Further clients must retry later. */
 const exportsMax = 8;

@@ -2,9 +2,8 @@
 
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { Feature } from "../../access/api/feature.ts";
-import { withDeps } from "../../access/api/route.ts";
-import { loop } from "../../base/meta/loop.ts";
+import { type Feature, withDeps } from "../../access/index.ts";
+import { loop } from "../../base/index.ts";
 import { auditRoutes } from "./audit.api.ts";
 import { fullEvent } from "./event.api.ts";
 import { createEventStreams } from "./event-stream.api.ts";

@@ -1,6 +1,6 @@
 // Checks that the audit log reaches the syslog server.
 
-import type { LoopFinding } from "../../base/meta/loop.ts";
+import type { LoopFinding } from "../../base/index.ts";
 
 export const auditForwardingStuck: LoopFinding = {
   name: "audit-forwarding-stuck",

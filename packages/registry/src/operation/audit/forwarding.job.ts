@@ -4,14 +4,21 @@
 import { hostname } from "node:os";
 import { type Env, IoError } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
-import type { LogEvent } from "../../base/events/event.ts";
-import { findForwarded } from "../../base/events/forwarding.ts";
-import { countLogged, readEvents, readHead } from "../../base/events/log.ts";
-import { atOnce, type Loop, loop, type Next } from "../../base/meta/loop.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import type { ApiEvent } from "../../base/schema/index.ts";
-import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
-import { syslogLine } from "../../base/settings/values/syslog.core.ts";
+import {
+  type ApiEvent,
+  atOnce,
+  countLogged,
+  findForwarded,
+  type LogEvent,
+  type Loop,
+  loop,
+  type Next,
+  readConfiguration,
+  readEvents,
+  readHead,
+  syslogLine,
+  withSnapshot,
+} from "../../base/index.ts";
 import { auditForwardingStuck } from "./forwarding.health.ts";
 import { releaseLease, takeLease } from "./forwarding.store.ts";
 import { sendToSyslog } from "./syslog-client.ts";

@@ -2,11 +2,14 @@
 
 import { ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { putCursor } from "../../base/events/cursors.ts";
-import { findForwarded, forwardingCursor } from "../../base/events/forwarding.ts";
-import { timedLease } from "../../base/meta/leases.ts";
-import { runTransaction } from "../../base/meta/outcome.ts";
-import { setting } from "../../base/meta/table.ts";
+import {
+  findForwarded,
+  forwardingCursor,
+  putCursor,
+  runTransaction,
+  setting,
+  timedLease,
+} from "../../base/index.ts";
 
 export const forwardingLeases = setting<{ readonly owner: string; readonly untilMs: number }>(
   "audit-forwarding-lease",

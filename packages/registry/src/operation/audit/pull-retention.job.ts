@@ -3,13 +3,15 @@
 
 import { type Env, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { oldSpans } from "../../base/events/ages.ts";
-import { lowestCursor } from "../../base/events/cursors.ts";
-import type { LogEvent } from "../../base/events/event.ts";
-import { purgeEventsBefore } from "../../base/events/purge.ts";
-import { runTransaction } from "../../base/meta/outcome.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { isReadOnly } from "../../base/settings/system/configuration.store.ts";
+import {
+  isReadOnly,
+  type LogEvent,
+  lowestCursor,
+  oldSpans,
+  purgeEventsBefore,
+  runTransaction,
+  withSnapshot,
+} from "../../base/index.ts";
 import { readPullRetention } from "./pull-retention.ts";
 import { pullSweep } from "./sweeps.store.ts";
 

@@ -2,15 +2,15 @@
 
 import { type Env, trustedTime } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
-import { parseEventTypes } from "../../base/events/audit-terms.ts";
-import { jobSchedules } from "../../base/jobs/records.store.ts";
-import { defaultStarts } from "../../base/meta/default-starts.ts";
-import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
 import {
   defaultPullRetentionMs,
+  defaultStarts,
+  jobSchedules,
+  parseEventTypes,
   parsePullRetention,
   purgeAuditLog,
-} from "../../base/settings/values/pull-retention.core.ts";
+  readConfiguration,
+} from "../../base/index.ts";
 
 /** Returns milliseconds, or infinity if no pull is to be purged by this setting now. */
 export async function readPullRetention(env: Env, reader: Reader): Promise<number> {

@@ -1,15 +1,18 @@
 // The PURGE_AUDIT_LOG job: deletes events of the given types after the retention period.
 
 import type { Store } from "@sampan/kv/txn";
-import { oldSpans } from "../../base/events/ages.ts";
-import { eventTypeOf, parseEventTypes } from "../../base/events/audit-terms.ts";
-import type { LogEvent } from "../../base/events/event.ts";
-import { findForwarded } from "../../base/events/forwarding.ts";
-import { purgeEventsBefore } from "../../base/events/purge.ts";
-import type { JobKind } from "../../base/jobs/job-kind.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { isReadOnly } from "../../base/settings/system/configuration.store.ts";
-import { purgeAuditLog } from "../../base/settings/values/pull-retention.core.ts";
+import {
+  eventTypeOf,
+  findForwarded,
+  isReadOnly,
+  type JobKind,
+  type LogEvent,
+  oldSpans,
+  parseEventTypes,
+  purgeAuditLog,
+  purgeEventsBefore,
+  withSnapshot,
+} from "../../base/index.ts";
 
 const hourMs = 3_600_000;
 

@@ -1,9 +1,8 @@
 // Harbor's API for purging the audit log, which runs purge-audit-log.job.ts.
 
 import { err, ok, type Result } from "@sampan/env";
-import { systemJobRoutes } from "../../access/api/system-job.ts";
-import type { Attributes } from "../../base/jobs/records.store.ts";
-import { purgeAuditLog } from "../../base/settings/values/pull-retention.core.ts";
+import { systemJobRoutes } from "../../access/index.ts";
+import { type Attributes, purgeAuditLog } from "../../base/index.ts";
 
 export const purgeAuditRoutes = systemJobRoutes({
   kind: purgeAuditLog,

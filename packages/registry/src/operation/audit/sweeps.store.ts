@@ -1,6 +1,6 @@
 // How far the sweeps of the audit log have come. A sweep without its record starts from the beginning.
 
-import { setting } from "../../base/meta/table.ts";
+import { setting } from "../../base/index.ts";
 
 interface ExcludedSweep {
   /** The last event that was examined. */

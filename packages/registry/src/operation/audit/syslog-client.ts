@@ -3,7 +3,7 @@
 
 import { connect } from "node:net";
 import { type Env, err, errorMessage, ok, type Result } from "@sampan/env";
-import { parseSyslogEndpoint } from "../../base/settings/values/syslog.core.ts";
+import { parseSyslogEndpoint } from "../../base/index.ts";
 
 export const sendMsMax = 10_000;
 

@@ -2,13 +2,8 @@
 // settings that the permission to list a project's log does not.
 
 import type { Reader } from "@sampan/kv/txn";
-import type { Identity } from "../../access/auth/identity.ts";
-import { subjectIn } from "../../access/auth/permissions/permissions.ts";
-import { reachableProjects } from "../../access/auth/permissions/visible-projects.ts";
-import { mayInSystem } from "../../base/core/rbac.ts";
-import type { LogEvent } from "../../base/events/event.ts";
-import { projectOfEvent } from "../../base/events/event-index.ts";
-import type { ApiEvent } from "../../base/schema/index.ts";
+import { type Identity, reachableProjects, subjectIn } from "../../access/index.ts";
+import { type ApiEvent, type LogEvent, mayInSystem, projectOfEvent } from "../../base/index.ts";
 import { apiEvent, fullEvent, valuesOf } from "./event.api.ts";
 
 export type ShowEvent = (event: LogEvent) => ApiEvent;

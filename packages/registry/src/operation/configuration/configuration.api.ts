@@ -1,35 +1,39 @@
 // The routes of /api/v2.0/configurations: settings that administrators change at runtime.
 
-import { denyIfExpiring } from "../../access/api/delegation.ts";
-import { commitFailed, failed } from "../../access/api/failure.ts";
-import type { ApiReply, ApiRequest, Context } from "../../access/api/route.ts";
-import { read, reply, route } from "../../access/api/route.ts";
-import { actorOf } from "../../access/auth/auth.ts";
-import { tieGroups } from "../../access/groups/group-issuers.store.ts";
-import { sealChangedSecrets } from "../../access/keys/configuration-secrets.ts";
-import { denyRequirement } from "../../access/second-factor/requirement.api.ts";
-import type { CommitFailure } from "../../base/meta/outcome.ts";
+import {
+  type ApiReply,
+  type ApiRequest,
+  actorOf,
+  type Context,
+  commitFailed,
+  denyIfExpiring,
+  denyRequirement,
+  failed,
+  read,
+  reply,
+  route,
+  sealChangedSecrets,
+  tieGroups,
+} from "../../access/index.ts";
 import {
   type ApiConfiguration,
   type ApiConfigurationChange,
-  configurationChangeSchema,
-  configurationSchema,
-} from "../../base/schema/index.ts";
-import {
   absentItems,
+  type CommitFailure,
   type Configuration,
-  checkChange,
-  configurationItems,
-} from "../../base/settings/system/configuration.core.ts";
-import {
   changeConfiguration,
+  checkChange,
+  claimItems,
+  configurationChangeSchema,
+  configurationItems,
+  configurationSchema,
   type InvalidChange,
+  isClaimPath,
+  loginItems,
   readClaimPaths,
   readConfiguration,
   readSentTexts,
-} from "../../base/settings/system/configuration.store.ts";
-import { loginItems } from "../../base/settings/system/login-items.core.ts";
-import { claimItems, isClaimPath } from "../../base/settings/values/claims.core.ts";
+} from "../../base/index.ts";
 import { sendToSyslog } from "../audit/syslog-client.ts";
 
 const path = "/api/v2.0/configurations";

@@ -2,8 +2,7 @@
 
 import type { HealthCheck } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
+import { readConfiguration, withSnapshot } from "../../base/index.ts";
 
 const remedy = "Run `sampan config set self_registration false`.";
 

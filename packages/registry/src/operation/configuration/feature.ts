@@ -2,7 +2,7 @@
 
 import { bindChecks } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
-import type { Feature } from "../../access/api/feature.ts";
+import type { Feature } from "../../access/index.ts";
 import { configurationRoutes } from "./configuration.api.ts";
 import { registrationOpen } from "./configuration.health.ts";
 

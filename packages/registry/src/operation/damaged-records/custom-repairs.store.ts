@@ -1,23 +1,24 @@
 // The repairs that cannot be declared in their table, because they read tables which import that one.
 
-import type { ProjectName } from "../../base/core/project-name.ts";
-import { nextNumber } from "../../base/meta/settings.ts";
-import type { Repair } from "../../base/meta/table.ts";
-import type { AnyTable } from "../../base/meta/table-list.ts";
-import { findRow } from "../../base/meta/table-scans.ts";
-import { emptyAllowlist } from "../../base/settings/projects/allowlist.core.ts";
-import { mirrors } from "../../base/settings/projects/names.store.ts";
-import { changedMetadata, putIsPublic } from "../../base/settings/projects/projects.store.ts";
 import {
+  type AnyTable,
+  changedMetadata,
+  emptyAllowlist,
+  findRow,
+  mirrors,
+  nextNumber,
+  type ProjectName,
   type ProjectRecord,
   projectIds,
   projectRecords,
+  putIsPublic,
+  type Repair,
   strictestSettings,
-} from "../../base/settings/projects/tables.store.ts";
-import { journalNotes } from "../../content/journal/notes.store.ts";
-import { retentionPolicies } from "../../delivery/retention/records.store.ts";
-import { forgetNote } from "../../recovery/journal/tables.store.ts";
-import { upstreamLinks } from "../../remote/proxy-cache/upstream-links.store.ts";
+} from "../../base/index.ts";
+import { journalNotes } from "../../content/index.ts";
+import { retentionPolicies } from "../../delivery/index.ts";
+import { forgetNote } from "../../recovery/index.ts";
+import { upstreamLinks } from "../../remote/index.ts";
 
 /** Returns undefined if the table has none. */
 export function customRepairOf(table: AnyTable) {

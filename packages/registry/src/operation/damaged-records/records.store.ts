@@ -2,9 +2,7 @@
 
 import { assert, errorCode } from "@sampan/env";
 import { type Key, type Reader, readKeysMax } from "@sampan/kv/txn";
-import { isUnreadable, versionMax } from "../../base/meta/record-bytes.ts";
-import type { Repair } from "../../base/meta/table.ts";
-import type { AnyTable } from "../../base/meta/table-list.ts";
+import { type AnyTable, isUnreadable, type Repair, versionMax } from "../../base/index.ts";
 import { tableOf } from "../tables.ts";
 import { customRepairOf } from "./custom-repairs.store.ts";
 

@@ -2,12 +2,16 @@
 
 import { err, ok } from "@sampan/env";
 import type { Transaction } from "@sampan/kv/txn";
-import { commitFailed, failed } from "../../access/api/failure.ts";
-import { type Context, reply, route } from "../../access/api/route.ts";
-import type { Identity } from "../../access/auth/identity.ts";
-import { createPasswords } from "../../access/auth/passwords/passwords.ts";
-import { runTransaction } from "../../base/meta/outcome.ts";
-import type { Repair } from "../../base/meta/table.ts";
+import {
+  type Context,
+  commitFailed,
+  createPasswords,
+  failed,
+  type Identity,
+  reply,
+  route,
+} from "../../access/index.ts";
+import { type Repair, runTransaction } from "../../base/index.ts";
 import { repairRecord } from "./records.store.ts";
 
 const keyBody = {

@@ -6,35 +6,38 @@
 
 import { ok } from "@sampan/env";
 import type { Key, Reader, Transaction } from "@sampan/kv/txn";
-import type { Context } from "../../access/api/route.ts";
-import type { Identity } from "../../access/auth/identity.ts";
 import {
+  type Context,
+  findUserNames,
+  type Identity,
   type MembershipId,
   memberProjects,
   memberRecords,
   membershipKeys,
-} from "../../access/members/tables.store.ts";
-import { robotRecords } from "../../access/robots/tables.store.ts";
-import { roleRecords } from "../../access/roles/role-records.store.ts";
-import { userRecords } from "../../access/users/tables.store.ts";
-import { findUserNames } from "../../access/users/users.store.ts";
-import { workloadRules } from "../../access/workload-identity/tables.store.ts";
-import { type ProjectName, parseProjectName } from "../../base/core/project-name.ts";
-import type { EventBody } from "../../base/events/event.ts";
-import { createOutbox } from "../../base/events/outbox.ts";
-import { runTransaction } from "../../base/meta/outcome.ts";
-import { isSequenceNumber } from "../../base/meta/settings.ts";
-import { listIds } from "../../base/meta/table-scans.ts";
-import { findProjectNames } from "../../base/settings/projects/projects.store.ts";
-import { projectRecords } from "../../base/settings/projects/tables.store.ts";
-import { immutableRules } from "../../content/immutability/immutable-tags.store.ts";
-import { quotaRecords } from "../../content/quotas/tables.store.ts";
-import { preheatPolicies } from "../../delivery/preheat/records.store.ts";
-import { retentionPolicies } from "../../delivery/retention/records.store.ts";
-import { webhookPolicies } from "../../delivery/webhooks/policies.store.ts";
-import { systemScope } from "../../delivery/webhooks/policy.core.ts";
-import { remoteRegistries } from "../../remote/registries/remote-registries.store.ts";
-import { replicationPolicies } from "../../remote/replication/policies/policies.store.ts";
+  robotRecords,
+  roleRecords,
+  userRecords,
+  workloadRules,
+} from "../../access/index.ts";
+import {
+  createOutbox,
+  type EventBody,
+  findProjectNames,
+  isSequenceNumber,
+  listIds,
+  type ProjectName,
+  parseProjectName,
+  projectRecords,
+  runTransaction,
+} from "../../base/index.ts";
+import { immutableRules, quotaRecords } from "../../content/index.ts";
+import {
+  preheatPolicies,
+  retentionPolicies,
+  systemScope,
+  webhookPolicies,
+} from "../../delivery/index.ts";
+import { remoteRegistries, replicationPolicies } from "../../remote/index.ts";
 import { repairAll } from "./records.store.ts";
 import { repairerOf } from "./repair.api.ts";
 

@@ -3,24 +3,28 @@
 
 import type { Env } from "@sampan/env";
 import type { Snapshot, Store } from "@sampan/kv/txn";
-import type { Context } from "../../access/api/route.ts";
-import { listMembers } from "../../access/members/members.store.ts";
-import { listLeases } from "../../base/jobs/runs.ts";
-import { listSchedules } from "../../base/jobs/schedules.ts";
-import { inProject } from "../../base/meta/keys.ts";
-import { snapshotPerRead, withSnapshot } from "../../base/meta/snapshot.ts";
-import { listProjects, type Project } from "../../base/settings/projects/projects.store.ts";
-import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
-import { typeOf } from "../../content/artifacts/artifact.api.ts";
-import { describedManifests, manifestLinks } from "../../content/manifests/manifest-records.ts";
+import { type Context, listMembers } from "../../access/index.ts";
+import {
+  inProject,
+  listLeases,
+  listProjects,
+  listSchedules,
+  type Project,
+  readConfiguration,
+  snapshotPerRead,
+  withSnapshot,
+} from "../../base/index.ts";
 import {
   createFormatCache,
+  describedManifests,
   type FormatCache,
+  listRepositoryNames,
+  manifestLinks,
   readModelFormats,
-} from "../../content/manifests/model-formats.ts";
-import { readPullCounts } from "../../content/pulls/pulls.store.ts";
-import { readQuota } from "../../content/quotas/quotas.store.ts";
-import { listRepositoryNames } from "../../content/repositories/repositories.ts";
+  readPullCounts,
+  readQuota,
+  typeOf,
+} from "../../content/index.ts";
 import { createStorageTotal } from "../storage/storage-total.api.ts";
 import { harborVersionOf } from "../system/system.api.ts";
 import { gauges, type Sample } from "./gauges.core.ts";

@@ -1,7 +1,7 @@
 // Metrics with the names and labels of Harbor's, for existing dashboards and alerts.
 
 import type { Env } from "@sampan/env";
-import { type Loop, loop, type Next } from "../../base/meta/loop.ts";
+import { type Loop, loop, type Next } from "../../base/index.ts";
 import type { Exporter, ExporterDeps } from "./exporter.api.ts";
 import { createRequestMetrics, type RequestMetrics } from "./requests.ts";
 

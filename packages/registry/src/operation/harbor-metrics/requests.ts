@@ -2,7 +2,7 @@
 
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Env } from "@sampan/env";
-import { pathOf } from "../../base/http/target.ts";
+import { pathOf } from "../../base/index.ts";
 
 export interface RequestMetrics {
   observe(request: IncomingMessage, response: ServerResponse): void;

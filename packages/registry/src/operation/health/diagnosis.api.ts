@@ -1,9 +1,8 @@
 // The routes that `sampan doctor` needs besides the findings.
 
 import { redact } from "@sampan/env/health";
-import { read, reply, route } from "../../access/api/route.ts";
-import { connectionSchema, healthPath } from "../../base/schema/index.ts";
-import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
+import { read, reply, route } from "../../access/index.ts";
+import { connectionSchema, healthPath, readConfiguration } from "../../base/index.ts";
 
 export interface DiagnosisDeps {
   /** Returns the settings, metrics and recent warnings of this process, for a bug report. */

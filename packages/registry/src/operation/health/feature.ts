@@ -2,10 +2,8 @@
 
 import type { Env } from "@sampan/env";
 import { bindChecks, healthRoundMs } from "@sampan/env/health";
-import type { Feature } from "../../access/api/feature.ts";
-import { withDeps } from "../../access/api/route.ts";
-import { RequestOutcomes } from "../../base/http/outcomes.ts";
-import { loop } from "../../base/meta/loop.ts";
+import { type Feature, withDeps } from "../../access/index.ts";
+import { loop, RequestOutcomes } from "../../base/index.ts";
 import { type DiagnosisDeps, type DiagnosisRouteDeps, diagnosisRoutes } from "./diagnosis.api.ts";
 import { healthRoutes } from "./health.api.ts";
 import { type HealthDeps, type HealthOptions, RegistryHealth } from "./health.job.ts";

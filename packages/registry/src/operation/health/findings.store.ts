@@ -4,11 +4,16 @@
 import { ok, type Result } from "@sampan/env";
 import type { Finding } from "@sampan/env/health";
 import type { Snapshot, Store } from "@sampan/kv/txn";
-import { createOutbox } from "../../base/events/outbox.ts";
-import { fields, text } from "../../base/meta/key-formats.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { json, table } from "../../base/meta/table.ts";
-import { scanRows } from "../../base/meta/table-scans.ts";
+import {
+  type CommitFailure,
+  createOutbox,
+  fields,
+  json,
+  runTransaction,
+  scanRows,
+  table,
+  text,
+} from "../../base/index.ts";
 import { compareWithStored, type StoredFinding } from "./changes.core.ts";
 
 /** The `instance` of a check whose result is the same on every registry. */

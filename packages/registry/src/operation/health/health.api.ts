@@ -1,10 +1,16 @@
 // Endpoints that Harbor does not have: the findings of the health checks, and their mutes.
 
 import { type Mute, severityToMute, statusOf } from "@sampan/env/health";
-import { commitFailed, failed } from "../../access/api/failure.ts";
-import type { ApiReply, ApiRequest, Context } from "../../access/api/route.ts";
-import { reply, route } from "../../access/api/route.ts";
-import { actorOf } from "../../access/auth/identity.ts";
+import {
+  type ApiReply,
+  type ApiRequest,
+  actorOf,
+  type Context,
+  commitFailed,
+  failed,
+  reply,
+  route,
+} from "../../access/index.ts";
 import {
   type ApiHealthFinding,
   type ApiHealthMute,
@@ -12,10 +18,10 @@ import {
   clientCheckNames,
   healthPath,
   healthReportSchema,
+  isoTime,
   muteRequestSchema,
   muteTargetSchema,
-} from "../../base/schema/index.ts";
-import { isoTime } from "../../base/schema/time.ts";
+} from "../../base/index.ts";
 import type { RegistryHealth, ReportedFinding } from "./health.job.ts";
 import { changeMute, type MuteChange, mutesMax } from "./mutes.store.ts";
 

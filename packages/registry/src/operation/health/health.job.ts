@@ -19,7 +19,7 @@ import {
   type Mute,
 } from "@sampan/env/health";
 import type { Reader, Store } from "@sampan/kv/txn";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { withSnapshot } from "../../base/index.ts";
 import { compareWithStored } from "./changes.core.ts";
 import {
   type CheckRecord,

@@ -3,10 +3,14 @@
 import { err, isDueAt, ok, type Result } from "@sampan/env";
 import type { Mute, MuteTarget } from "@sampan/env/health";
 import type { Reader, Store } from "@sampan/kv/txn";
-import { createOutbox } from "../../base/events/outbox.ts";
-import { single } from "../../base/meta/key-formats.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { json, table } from "../../base/meta/table.ts";
+import {
+  type CommitFailure,
+  createOutbox,
+  json,
+  runTransaction,
+  single,
+  table,
+} from "../../base/index.ts";
 
 export const mutesMax = 200;
 

@@ -14,7 +14,7 @@ import {
   emptyTally,
   type RequestOutcomes,
   type Slot,
-} from "../../base/http/outcomes.ts";
+} from "../../base/index.ts";
 
 export interface RequestsDeps {
   readonly clock: Clock;

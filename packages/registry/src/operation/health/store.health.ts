@@ -3,9 +3,7 @@
 import { type Env, errorMessage } from "@sampan/env";
 import type { HealthCheck } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
-import { formatRecord } from "../../base/meta/format.ts";
-import { probe } from "../../base/meta/health.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { formatRecord, probe, withSnapshot } from "../../base/index.ts";
 
 interface Deps {
   readonly env: Env;

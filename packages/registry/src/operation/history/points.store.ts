@@ -13,8 +13,7 @@ import {
   spans,
 } from "@sampan/env/history";
 import type { Reader, Transaction } from "@sampan/kv/txn";
-import { fields, oneOf, u32 } from "../../base/meta/key-formats.ts";
-import { json, table } from "../../base/meta/table.ts";
+import { fields, json, oneOf, table, u32 } from "../../base/index.ts";
 
 export type SharedPart = "registry" | "store";
 

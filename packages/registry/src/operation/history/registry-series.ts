@@ -4,8 +4,8 @@ import { type Env, errorMessage } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
 import type { Series } from "@sampan/env/history";
 import type { Store } from "@sampan/kv/txn";
-import type { RequestCounts, RequestTotals } from "../../base/http/request-totals.ts";
-import { sumBlobBytes } from "../../content/damage/blob-bytes.ts";
+import type { RequestCounts, RequestTotals } from "../../base/index.ts";
+import { sumBlobBytes } from "../../content/index.ts";
 
 export interface RegistrySeries {
   readonly series: readonly Series[];

@@ -13,7 +13,7 @@ import {
   viewOf,
 } from "@sampan/env/history";
 import type { Store } from "@sampan/kv/txn";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { withSnapshot } from "../../base/index.ts";
 import { addSamples, readPoints, type SharedPart } from "./points.store.ts";
 
 export interface SharedHistoryDeps {

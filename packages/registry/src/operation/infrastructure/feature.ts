@@ -2,8 +2,7 @@
 
 import type { Env } from "@sampan/env";
 import { bindChecks } from "@sampan/env/health";
-import type { Feature } from "../../access/api/feature.ts";
-import { withDeps } from "../../access/api/route.ts";
+import { type Feature, withDeps } from "../../access/index.ts";
 import { historyRoutes } from "./history.api.ts";
 import { createHistoryReader } from "./history-reader.ts";
 import { infrastructureRoutes } from "./infrastructure.api.ts";

@@ -7,7 +7,7 @@ import {
   formatHistory,
   type HistoryPart,
   type HistorySpan,
-} from "../../base/schema/index.ts";
+} from "../../base/index.ts";
 import { sumHistories } from "./history.core.ts";
 import type { HistorySource } from "./history-source.ts";
 import { cacheReports, type ReadReport } from "./report-cache.ts";

@@ -2,7 +2,7 @@
 
 import { type Env, IoError } from "@sampan/env";
 import { spans } from "@sampan/env/history";
-import { type ApiHistory, type HistorySpan, historySchema } from "../../base/schema/index.ts";
+import { type ApiHistory, type HistorySpan, historySchema } from "../../base/index.ts";
 import { askSupernode } from "./remote-supernode.ts";
 
 const seriesMax = 32;

@@ -1,6 +1,6 @@
 // The sources of the charts over time.
 
-import type { ApiHistory, HistoryPart, HistorySpan } from "../../base/schema/index.ts";
+import type { ApiHistory, HistoryPart, HistorySpan } from "../../base/index.ts";
 
 /** `formatHistory` in base/schema/history.ts converts what a `History` returns. */
 export type HistorySource = (span: HistorySpan) => Promise<ApiHistory>;

@@ -1,8 +1,7 @@
 // The recent history of a part, for the portal's charts. Harbor does not have this endpoint.
 
-import { failed } from "../../access/api/failure.ts";
-import { reply, route } from "../../access/api/route.ts";
-import { historyParts, historySchema, historySpans } from "../../base/schema/index.ts";
+import { failed, reply, route } from "../../access/index.ts";
+import { historyParts, historySchema, historySpans } from "../../base/index.ts";
 import type { ReadHistory } from "./history-reader.ts";
 
 export interface HistoryDeps {

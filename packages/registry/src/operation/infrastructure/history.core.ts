@@ -1,7 +1,7 @@
 // Adds up the histories of several supernodes.
 
 import type { Result } from "@sampan/env";
-import type { ApiHistory, ApiHistorySeries } from "../../base/schema/index.ts";
+import type { ApiHistory, ApiHistorySeries } from "../../base/index.ts";
 
 export interface RemoteHistory {
   readonly url: string;

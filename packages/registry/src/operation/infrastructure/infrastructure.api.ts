@@ -1,16 +1,22 @@
 // Endpoints that Harbor does not have: P2P nodes and downloads, and the key-value store's health.
 
-import { failed } from "../../access/api/failure.ts";
 import {
+  type ApiReply,
+  type ApiRequest,
   comparatorOf,
   type Filtered,
+  failed,
+  type ListReply,
   matcherOf,
+  type PageQuery,
+  pagedReply,
+  pageOf,
+  pageQuery,
   parseFilter,
+  reply,
+  route,
   type SortFields,
-} from "../../access/api/filter.ts";
-import { type PageQuery, pagedReply, pageOf, pageQuery } from "../../access/api/paging.ts";
-import type { ApiReply, ApiRequest, ListReply } from "../../access/api/route.ts";
-import { reply, route } from "../../access/api/route.ts";
+} from "../../access/index.ts";
 import {
   type ApiKvStore,
   type ApiP2pDownload,
@@ -21,7 +27,7 @@ import {
   p2pDownloadSchema,
   p2pNodeSchema,
   p2pStatusSchema,
-} from "../../base/schema/index.ts";
+} from "../../base/index.ts";
 import type { P2pNetwork } from "./p2p-network.core.ts";
 import type { ReadReport } from "./report-cache.ts";
 import type { KvReport } from "./sources.ts";

@@ -8,7 +8,7 @@ import type {
   ApiP2pTraffic,
   ApiSupernodeReport,
   ApiSupernodeState,
-} from "../../base/schema/index.ts";
+} from "../../base/index.ts";
 
 export interface Reading extends Omit<ApiSupernodeState, "status"> {
   readonly report?: ApiSupernodeReport;

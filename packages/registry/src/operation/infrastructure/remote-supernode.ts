@@ -4,7 +4,7 @@ import { Readable } from "node:stream";
 import { type Env, err, errorMessage, IoError, ok, type Result } from "@sampan/env";
 import { tryParseJson } from "@sampan/env/parse";
 import { createHttpClient } from "@sampan/oci/remote";
-import { type ApiSupernodeReport, supernodeReportSchema } from "../../base/schema/index.ts";
+import { type ApiSupernodeReport, supernodeReportSchema } from "../../base/index.ts";
 import type { Reading } from "./p2p-network.core.ts";
 
 const stallMs = 4_000;

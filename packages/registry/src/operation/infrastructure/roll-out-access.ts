@@ -2,15 +2,17 @@
 
 import type { Reader, Store } from "@sampan/kv/txn";
 import { parseReference, parseRepositoryName } from "@sampan/oci/model";
-import type { Identity } from "../../access/auth/auth.ts";
-import { onlyRepositoryOf } from "../../access/auth/identity.ts";
-import { isAdmin, subjectsIn } from "../../access/auth/permissions/permissions.ts";
-import { parseProjectName } from "../../base/core/project-name.ts";
-import { mayUseRepository, repositoriesFor } from "../../base/core/rbac.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import type { ApiRollOut, ApiRollOutView } from "../../base/schema/index.ts";
-import { findProjects } from "../../base/settings/projects/projects.store.ts";
-import { statManifest } from "../../content/manifests/manifests.ts";
+import { type Identity, isAdmin, onlyRepositoryOf, subjectsIn } from "../../access/index.ts";
+import {
+  type ApiRollOut,
+  type ApiRollOutView,
+  findProjects,
+  mayUseRepository,
+  parseProjectName,
+  repositoriesFor,
+  withSnapshot,
+} from "../../base/index.ts";
+import { statManifest } from "../../content/index.ts";
 import type { Infrastructure } from "./sources.ts";
 
 export interface Viewer {

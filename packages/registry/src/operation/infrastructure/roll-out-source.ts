@@ -19,7 +19,7 @@ import type {
   ApiRollOutDetail,
   ApiRollOutNodePage,
   RollOutNodeState,
-} from "../../base/schema/index.ts";
+} from "../../base/index.ts";
 
 export interface RollOutFilter {
   /** The exact repository, without the registry. */

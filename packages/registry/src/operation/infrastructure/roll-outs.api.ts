@@ -1,15 +1,17 @@
 // Which nodes have pulled an image. A roll-out that the caller may not see is treated as unknown.
 
 import { err, ok, type Result } from "@sampan/env";
-import { failed } from "../../access/api/failure.ts";
-import { pagedReply, pageOf, pageQuery } from "../../access/api/paging.ts";
 import {
   type ApiReply,
   type ApiRequest,
   type Context,
+  failed,
+  pagedReply,
+  pageOf,
+  pageQuery,
   reply,
   route,
-} from "../../access/api/route.ts";
+} from "../../access/index.ts";
 import {
   type ApiRollOut,
   type ApiRollOutView,
@@ -20,7 +22,7 @@ import {
   rollOutSchema,
   rollOutSupernodeSchema,
   rollOutViewSchema,
-} from "../../base/schema/index.ts";
+} from "../../base/index.ts";
 import type { FindViewer, Viewer } from "./roll-out-access.ts";
 import type { MergedRollOut } from "./roll-outs.core.ts";
 import type { RollOutReader } from "./roll-outs.ts";

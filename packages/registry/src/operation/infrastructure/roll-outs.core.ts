@@ -1,6 +1,6 @@
 // Merges the roll-outs of several supernodes, by the rules in roll-out-source.ts.
 
-import type { ApiRollOut } from "../../base/schema/index.ts";
+import type { ApiRollOut } from "../../base/index.ts";
 
 export interface MergedRollOut {
   readonly rollOut: ApiRollOut;

@@ -12,7 +12,7 @@ import {
   rollOutDetailSchema,
   rollOutNodePageSchema,
   rollOutSchema,
-} from "../../base/schema/index.ts";
+} from "../../base/index.ts";
 import type { Answer, Shape } from "./remote-supernode.ts";
 import { cacheReports, type ReadReport } from "./report-cache.ts";
 import type { RollOutNodeQuery } from "./roll-out-source.ts";

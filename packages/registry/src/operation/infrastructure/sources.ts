@@ -8,7 +8,7 @@ import type {
   ApiP2pDownload,
   ApiP2pNode,
   ApiP2pStatus,
-} from "../../base/schema/index.ts";
+} from "../../base/index.ts";
 import type { HistorySources } from "./history-source.ts";
 import type { RollOutSource } from "./roll-out-source.ts";
 import type { StoreSource } from "./store-source.ts";

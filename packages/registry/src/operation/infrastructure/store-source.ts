@@ -9,7 +9,7 @@ import type {
   ApiKvSite,
   HeatFigure,
   HeatSpan,
-} from "../../base/schema/index.ts";
+} from "../../base/index.ts";
 
 export interface StoreFailure {
   /**

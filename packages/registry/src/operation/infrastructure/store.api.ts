@@ -1,9 +1,7 @@
 // A key-value cluster's sites, moves, traffic and backups, and the draining of its stores.
 
 import { type Clock, err, type Result } from "@sampan/env";
-import { failed } from "../../access/api/failure.ts";
-import { type ApiReply, type Context, read, reply, route } from "../../access/api/route.ts";
-import { readCopy } from "../../base/meta/copy.ts";
+import { type ApiReply, type Context, failed, read, reply, route } from "../../access/index.ts";
 import {
   arrayOf,
   heatFigures,
@@ -12,7 +10,8 @@ import {
   kvMovesSchema,
   kvRestoreTimesSchema,
   kvSiteSchema,
-} from "../../base/schema/index.ts";
+  readCopy,
+} from "../../base/index.ts";
 import { cacheReports } from "./report-cache.ts";
 import type { StoreFailure, StoreResult, StoreSource } from "./store-source.ts";
 

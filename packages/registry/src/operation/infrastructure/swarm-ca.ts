@@ -1,9 +1,8 @@
 // Lists and rotates the swarm's CA through the supernodes, which store it.
 
 import { type Env, err, ok, type Result } from "@sampan/env";
-import type { SwarmKeys } from "../../access/keys/swarm-keys.ts";
-import type { ApiSwarmCa } from "../../base/schema/index.ts";
-import type { ApiKey } from "../../base/schema/keys.ts";
+import type { SwarmKeys } from "../../access/index.ts";
+import type { ApiKey, ApiSwarmCa } from "../../base/index.ts";
 import { createP2pReader } from "./p2p-network.ts";
 import type { Infrastructure } from "./sources.ts";
 

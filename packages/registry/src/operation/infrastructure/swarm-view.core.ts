@@ -1,6 +1,6 @@
 // The part of the swarm that one process can see, which is the input of the swarm's health checks.
 
-import type { ApiP2pNode, ApiSupernode, ApiSupernodeState } from "../../base/schema/index.ts";
+import type { ApiP2pNode, ApiSupernode, ApiSupernodeState } from "../../base/index.ts";
 
 export type ViewedNode = Omit<ApiP2pNode, "zone" | "received_bytes">;
 

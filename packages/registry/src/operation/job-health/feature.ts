@@ -3,9 +3,8 @@
 import type { Env } from "@sampan/env";
 import { bindChecks, type HealthCheck } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
-import type { Feature } from "../../access/api/feature.ts";
-import { createEventChecks } from "../../base/events/events.health.ts";
-import { createStallWatch } from "../../base/meta/health.ts";
+import type { Feature } from "../../access/index.ts";
+import { createEventChecks, createStallWatch } from "../../base/index.ts";
 import { jobHung, jobQueuePaused, jobQueueStuck } from "./queues.health.ts";
 import { scheduleFailed } from "./schedules.health.ts";
 

@@ -2,19 +2,22 @@
 
 import { type HealthCheck, type Problem, roughDuration } from "@sampan/env/health";
 import type { Snapshot } from "@sampan/kv/txn";
-import type { JobKind } from "../../base/jobs/job-kind.ts";
-import { isPaused, schedulerQueue } from "../../base/jobs/queues.ts";
 import {
+  type CheckDeps,
+  type FindStalls,
+  isPaused,
+  type JobKind,
   jobSchedules,
+  listLeases,
   momentsRange,
   scheduleMoments,
+  schedulerQueue,
+  stuckMs,
   waitingRange,
   waitingTasks,
-} from "../../base/jobs/records.store.ts";
-import { listLeases } from "../../base/jobs/runs.ts";
-import { type CheckDeps, type FindStalls, stuckMs } from "../../base/meta/health.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { garbageCollection } from "../../content/gc/collect.job.ts";
+  withSnapshot,
+} from "../../base/index.ts";
+import { garbageCollection } from "../../content/index.ts";
 
 interface Deps extends CheckDeps {
   readonly kinds: readonly JobKind[];

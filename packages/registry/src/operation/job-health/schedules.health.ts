@@ -3,12 +3,17 @@
 import { forEachConcurrently } from "@sampan/env/async";
 import type { HealthCheck, Problem } from "@sampan/env/health";
 import type { Reader } from "@sampan/kv/txn";
-import { listExecutions } from "../../base/jobs/executions.ts";
-import { type Execution, jobExecutions, type Schedule } from "../../base/jobs/records.store.ts";
-import { listSchedules } from "../../base/jobs/schedules.ts";
-import { type CheckDeps, withoutSecrets } from "../../base/meta/health.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { findPolicy, retentionJob } from "../../delivery/retention/records.store.ts";
+import {
+  type CheckDeps,
+  type Execution,
+  jobExecutions,
+  listExecutions,
+  listSchedules,
+  type Schedule,
+  withoutSecrets,
+  withSnapshot,
+} from "../../base/index.ts";
+import { findPolicy, retentionJob } from "../../delivery/index.ts";
 
 const readTogetherMax = 500;
 /** The schedules whose history is read, and the executions of each. */

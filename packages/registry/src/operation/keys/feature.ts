@@ -3,19 +3,15 @@
 import type { Env } from "@sampan/env";
 import { bindChecks } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
-import type { Feature } from "../../access/api/feature.ts";
-import { replaceRevivedKey } from "../../access/keys/lost-revocations.ts";
-import type { SwarmKeys } from "../../access/keys/swarm-keys.ts";
-import { epochsOf } from "../../base/meta/epoch.ts";
-import { masterKeysOf } from "../../base/meta/master-keys.ts";
-import { ignoreUnreadable } from "../../base/meta/record-bytes.ts";
+import { type Feature, replaceRevivedKey, type SwarmKeys } from "../../access/index.ts";
+import { epochsOf, ignoreUnreadable, masterKeysOf } from "../../base/index.ts";
 import { createKeyRoutes } from "./keys.api.ts";
 import { keyRotationStuck, masterKeyMissing, masterKeyUnused } from "./keys.health.ts";
 import { createRotationJob } from "./rotation.job.ts";
 import { secretUnreadable } from "./secrets.health.ts";
 
-export type { SwarmKeys } from "../../access/keys/swarm-keys.ts";
-export { createMasterKeys, type MasterKeys } from "../../base/meta/master-keys.ts";
+export type { SwarmKeys } from "../../access/index.ts";
+export { createMasterKeys, type MasterKeys } from "../../base/index.ts";
 export { checkMasterKey, protectKeys } from "./startup.ts";
 
 export function createKeysFeature(

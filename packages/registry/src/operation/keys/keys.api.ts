@@ -2,24 +2,34 @@
 
 import { ok } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
-import { commitFailed, failed } from "../../access/api/failure.ts";
-import type { ApiReply, Context, ListReply } from "../../access/api/route.ts";
-import { reply, route } from "../../access/api/route.ts";
-import { actorOf } from "../../access/auth/identity.ts";
 import {
+  type ApiReply,
+  actorOf,
+  type Context,
+  commitFailed,
+  failed,
+  type ListReply,
   type RingKind,
   readMasterId,
   readRing,
+  reply,
   ringKinds,
+  route,
   type StoredKey,
-} from "../../access/keys/rings.store.ts";
-import type { SwarmKeys } from "../../access/keys/swarm-keys.ts";
-import { type MasterKey, masterKeysOf } from "../../base/meta/master-keys.ts";
-import { runTransaction } from "../../base/meta/outcome.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { type ApiKey, type KeyKind, keyRotationSchema, keySchema } from "../../base/schema/keys.ts";
-import { isoTime } from "../../base/schema/time.ts";
-import { rollCall } from "../../content/pulls/roll-call.ts";
+  type SwarmKeys,
+} from "../../access/index.ts";
+import {
+  type ApiKey,
+  isoTime,
+  type KeyKind,
+  keyRotationSchema,
+  keySchema,
+  type MasterKey,
+  masterKeysOf,
+  runTransaction,
+  withSnapshot,
+} from "../../base/index.ts";
+import { rollCall } from "../../content/index.ts";
 import { auditKey, describeBlockers, lacksKey, rotate } from "./rotation.ts";
 
 /** The last time that RFC 3339 can express. `token_expiration` has no upper limit. */

@@ -3,9 +3,8 @@
 import type { Env } from "@sampan/env";
 import type { HealthCheck } from "@sampan/env/health";
 import type { Reader, Store } from "@sampan/kv/txn";
-import { type RingKind, readMasterId, readRing, ringKinds } from "../../access/keys/rings.store.ts";
-import { masterKeysOf } from "../../base/meta/master-keys.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { type RingKind, readMasterId, readRing, ringKinds } from "../../access/index.ts";
+import { masterKeysOf, withSnapshot } from "../../base/index.ts";
 import { describeBlockers } from "./rotation.ts";
 
 interface CheckDeps {

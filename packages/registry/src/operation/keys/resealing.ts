@@ -4,20 +4,31 @@
 
 import { type Env, IoError, ok } from "@sampan/env";
 import type { Entry, Store } from "@sampan/kv/txn";
-import { unwrapRing } from "../../access/keys/open-keys.store.ts";
-import type { Ring } from "../../access/keys/rings.store.ts";
-import { reseal, type Secret, sealedMarks, sealWith } from "../../access/keys/sealed-secrets.ts";
-import { sessionRecords } from "../../access/logins/sessions.store.ts";
-import { userRecords } from "../../access/users/tables.store.ts";
-import { featureBytes, under } from "../../base/meta/keys.ts";
-import { masterKeysOf } from "../../base/meta/master-keys.ts";
-import { runTransaction } from "../../base/meta/outcome.ts";
-import { decodeVersionedJson, encodeJson, readable } from "../../base/meta/record-bytes.ts";
-import { scanPages } from "../../base/meta/scan-pages.ts";
-import { lastNumbers } from "../../base/meta/settings.ts";
-import { oneSnapshot, withSnapshot } from "../../base/meta/snapshot.ts";
-import { hideStoredAddresses } from "../../delivery/webhooks/hidden-addresses.ts";
-import { remoteRegistries } from "../../remote/registries/remote-registries.store.ts";
+import {
+  type Ring,
+  reseal,
+  type Secret,
+  sealedMarks,
+  sealWith,
+  sessionRecords,
+  unwrapRing,
+  userRecords,
+} from "../../access/index.ts";
+import {
+  decodeVersionedJson,
+  encodeJson,
+  featureBytes,
+  lastNumbers,
+  masterKeysOf,
+  oneSnapshot,
+  readable,
+  runTransaction,
+  scanPages,
+  under,
+  withSnapshot,
+} from "../../base/index.ts";
+import { hideStoredAddresses } from "../../delivery/index.ts";
+import { remoteRegistries } from "../../remote/index.ts";
 
 /** These have many records and no secrets. A new feature is searched unless it is added here. */
 const skippedFeatures: readonly number[] = [

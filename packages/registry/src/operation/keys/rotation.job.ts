@@ -2,18 +2,16 @@
 // registry runs this. Each step is idempotent, so none needs a lease and any can resume after a crash.
 
 import { type Env, ok } from "@sampan/env";
-import { hasEnded } from "../../access/keys/open-keys.store.ts";
 import {
+  hasEnded,
   putRing,
   type Ring,
   type RingKind,
   readRing,
   ringKinds,
-} from "../../access/keys/rings.store.ts";
-import { type Fail, type Loop, loop } from "../../base/meta/loop.ts";
-import { runTransaction } from "../../base/meta/outcome.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { rollCall } from "../../content/pulls/roll-call.ts";
+} from "../../access/index.ts";
+import { type Fail, type Loop, loop, runTransaction, withSnapshot } from "../../base/index.ts";
+import { rollCall } from "../../content/index.ts";
 import { auditKey, firstProtection, type KeyDeps, lacksKey, rotate } from "./rotation.ts";
 
 const intervalMs = 10_000;

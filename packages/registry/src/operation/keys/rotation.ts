@@ -5,27 +5,28 @@ import { type Env, err, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import {
   generateKey,
-  type OpenKey,
-  requireMaster,
-  unwrapRing,
-  wrapRing,
-} from "../../access/keys/open-keys.store.ts";
-import {
   keyRings,
+  type OpenKey,
   putRing,
   type RingKind,
   readMasterId,
   readRing,
+  requireMaster,
   ringKinds,
-} from "../../access/keys/rings.store.ts";
-import { createOutbox } from "../../base/events/outbox.ts";
-import type { MasterKey, MasterKeys } from "../../base/meta/master-keys.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import type { KeyKind } from "../../base/schema/keys.ts";
-import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
-import { listCounters } from "../../content/pulls/counters.store.ts";
-import type { CounterRecord } from "../../content/pulls/tables.store.ts";
-import { mayHaveAddresses } from "../../delivery/webhooks/hidden-addresses.ts";
+  unwrapRing,
+  wrapRing,
+} from "../../access/index.ts";
+import {
+  type CommitFailure,
+  createOutbox,
+  type KeyKind,
+  type MasterKey,
+  type MasterKeys,
+  readConfiguration,
+  runTransaction,
+} from "../../base/index.ts";
+import { type CounterRecord, listCounters } from "../../content/index.ts";
+import { mayHaveAddresses } from "../../delivery/index.ts";
 
 export interface KeyDeps {
   readonly store: Store;

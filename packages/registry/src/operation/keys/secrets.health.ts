@@ -3,15 +3,11 @@
 
 import { type HealthCheck, type Problem, shellWord } from "@sampan/env/health";
 import type { Reader, Store } from "@sampan/kv/txn";
-import { readRing } from "../../access/keys/rings.store.ts";
-import { keyOfSecret } from "../../access/keys/sealed-secrets.ts";
-import { listUsers } from "../../access/users/users.store.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { readSealedSecrets } from "../../base/settings/system/configuration.store.ts";
-import { listInstances } from "../../delivery/preheat/records.store.ts";
-import { listPolicies } from "../../delivery/webhooks/policies.store.ts";
-import { listRemoteRegistries } from "../../remote/registries/remote-registries.store.ts";
-import { listRegistrations } from "../../security/scanners/registrations.store.ts";
+import { keyOfSecret, listUsers, readRing } from "../../access/index.ts";
+import { readSealedSecrets, withSnapshot } from "../../base/index.ts";
+import { listInstances, listWebhooks } from "../../delivery/index.ts";
+import { listRemoteRegistries } from "../../remote/index.ts";
+import { listRegistrations } from "../../security/index.ts";
 
 interface Holder {
   readonly object: string;
@@ -91,7 +87,7 @@ async function preheatInstances(reader: Reader): Promise<Holder[]> {
 }
 
 async function webhooks(reader: Reader): Promise<Holder[]> {
-  return (await listPolicies(reader, null)).flatMap(({ name, project, targets }) => {
+  return (await listWebhooks(reader, null)).flatMap(({ name, project, targets }) => {
     const object = project === null ? `system webhook ${name}` : `webhook ${project}/${name}`;
     const update = `webhook ${project === null ? "system update" : `update ${project}`} ${shellWord(name)}`;
     return targets.map(

@@ -2,9 +2,9 @@
 
 import { type Env, err, ok, type Result } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
-import { readMasterId } from "../../access/keys/rings.store.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { rollCall } from "../../content/pulls/roll-call.ts";
+import { readMasterId } from "../../access/index.ts";
+import { withSnapshot } from "../../base/index.ts";
+import { rollCall } from "../../content/index.ts";
 import { firstProtection, type KeyDeps, lacksKey, rotate } from "./rotation.ts";
 
 /**

@@ -1,10 +1,13 @@
 // Gives an upgraded installation the defaults of a new one.
 
-import { defaultStarts } from "../../base/meta/default-starts.ts";
-import { withLenientSettings } from "../../base/schema/project-settings.ts";
-import { keptProjects } from "../../base/settings/projects/deleted-projects.store.ts";
-import { type Project, projectRecords } from "../../base/settings/projects/tables.store.ts";
-import { signerLists } from "../../security/signing/signers.store.ts";
+import {
+  defaultStarts,
+  keptProjects,
+  type Project,
+  projectRecords,
+  withLenientSettings,
+} from "../../base/index.ts";
+import { signerLists } from "../../security/index.ts";
 import type { Migration } from "./migration.store.ts";
 import { groupAgeDefault, pullDefault } from "./retired-tables.store.ts";
 

@@ -2,11 +2,17 @@
 
 import { type Env, errorMessage, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
-import { text } from "../../base/meta/key-formats.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { isUnreadable } from "../../base/meta/record-bytes.ts";
-import { snapshotPerRead, withSnapshot } from "../../base/meta/snapshot.ts";
-import { empty, type Table, table } from "../../base/meta/table.ts";
+import {
+  type CommitFailure,
+  empty,
+  isUnreadable,
+  runTransaction,
+  snapshotPerRead,
+  type Table,
+  table,
+  text,
+  withSnapshot,
+} from "../../base/index.ts";
 
 /** Backups include these records, so the start after a restore runs what the backup lacks. */
 export const doneMigrations = table({

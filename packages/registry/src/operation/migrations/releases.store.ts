@@ -1,15 +1,16 @@
 // The migrations that end the use of a store by earlier releases.
 
 import { ok } from "@sampan/env";
-import { newestFormat, raiseFormat } from "../../base/meta/format.ts";
-import { featurePrefix, under } from "../../base/meta/keys.ts";
-import { scanPages } from "../../base/meta/scan-pages.ts";
-import { snapshotPerRead } from "../../base/meta/snapshot.ts";
-import { putItems } from "../../base/settings/system/items.store.ts";
 import {
-  repairPauseMs,
-  repairRepositories,
-} from "../../content/artifacts/list-index/repair.store.ts";
+  featurePrefix,
+  newestFormat,
+  putItems,
+  raiseFormat,
+  scanPages,
+  snapshotPerRead,
+  under,
+} from "../../base/index.ts";
+import { repairPauseMs, repairRepositories } from "../../content/index.ts";
 import { isUsedBy050 } from "../system/last-release.store.ts";
 import type { Migration } from "./migration.store.ts";
 

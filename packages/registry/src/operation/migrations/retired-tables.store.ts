@@ -1,9 +1,7 @@
 // The records by which release 0.6.0 and earlier ones told new installations from upgraded ones. Only
 // migrations read them. They stay in the store, because a registry of 0.6.0 may share it.
 
-import { single } from "../../base/meta/key-formats.ts";
-import { empty, setting, table } from "../../base/meta/table.ts";
-import { raw } from "../../base/meta/value-formats.ts";
+import { empty, raw, setting, single, table } from "../../base/index.ts";
 
 export const overridesMigrated = table({
   prefix: ["routing", 4],

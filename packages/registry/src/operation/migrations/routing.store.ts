@@ -3,37 +3,38 @@
 import { err, ok } from "@sampan/env";
 import type { Snapshot } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { findUserById } from "../../access/users/users.store.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { listIds } from "../../base/meta/table-scans.ts";
-import { setLocalName, sharedProject } from "../../base/settings/projects/local-names.store.ts";
+import { findUserById } from "../../access/index.ts";
 import {
+  allProjects,
+  changeConfiguration,
+  dockerHub,
   hasMirrorClients,
   hasMirrorHosts,
   heldHosts,
   hubAnswers,
+  listIds,
   mirroredNames,
   mirrors,
-  reservedNames,
-} from "../../base/settings/projects/names.store.ts";
-import { allProjects } from "../../base/settings/projects/projects.store.ts";
-import {
-  changeConfiguration,
+  parseMirrorHost,
   readConfiguration,
-} from "../../base/settings/system/configuration.store.ts";
-import { dockerHub, parseMirrorHost } from "../../base/settings/values/hosts.core.ts";
-import { addressOf } from "../../remote/registries/registry-type.core.ts";
-import { findRemoteRegistry } from "../../remote/registries/remote-registries.store.ts";
-import { listPolicies } from "../../remote/replication/policies/policies.store.ts";
-import { cachedNames } from "../../remote/routing/mirrored-names.store.ts";
-import { isOverridden, overrides } from "../../remote/routing/overrides.store.ts";
+  reservedNames,
+  setLocalName,
+  sharedProject,
+  withSnapshot,
+} from "../../base/index.ts";
 import {
+  addressOf,
+  cachedNames,
+  findRemoteRegistry,
   hasSharedName,
   isDecidedLocal,
   isLocalNamespace,
+  isOverridden,
   isOwned,
+  listPolicies,
+  overrides,
   repositoriesOf,
-} from "../../remote/routing/sources.store.ts";
+} from "../../remote/index.ts";
 import type { Migration } from "./migration.store.ts";
 import { declaredHosts, overridesMigrated } from "./retired-tables.store.ts";
 

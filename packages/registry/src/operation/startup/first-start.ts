@@ -5,23 +5,24 @@ import { assert, type Env, err, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import {
   createPasswords,
+  findUser,
   generatePassword,
   passwordWeakness,
-} from "../../access/auth/passwords/passwords.ts";
-import { removeFactor } from "../../access/second-factor/second-factor.store.ts";
-import { setPasswordHash } from "../../access/users/password.store.ts";
-import { userRecords } from "../../access/users/tables.store.ts";
-import { findUser } from "../../access/users/users.store.ts";
+  removeFactor,
+  setPasswordHash,
+  userRecords,
+} from "../../access/index.ts";
 import {
+  type CommitFailure,
   type FormatFailure,
   formatRecord,
   formatVersion,
   isInstalled,
-} from "../../base/meta/format.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { isUnreadable } from "../../base/meta/record-bytes.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { saveTrashSettings, type TrashSettings } from "../../content/trash/period/period.store.ts";
+  isUnreadable,
+  runTransaction,
+  withSnapshot,
+} from "../../base/index.ts";
+import { saveTrashSettings, type TrashSettings } from "../../content/index.ts";
 import { repairRecord } from "../damaged-records/records.store.ts";
 import {
   pendingMigration,

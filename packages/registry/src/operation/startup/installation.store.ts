@@ -4,20 +4,19 @@
 import type { Result } from "@sampan/env";
 import { assert, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { adminId, adminName } from "../../access/users/tables.store.ts";
-import { addUser, findUser } from "../../access/users/users.store.ts";
-import type { ProjectName } from "../../base/core/project-name.ts";
-import { createOutbox } from "../../base/events/outbox.ts";
+import { addUser, adminId, adminName, findUser } from "../../access/index.ts";
 import {
+  type CommitFailure,
   checkFormat,
+  createOutbox,
   type FormatFailure,
   formatRecord,
   newestFormat,
-} from "../../base/meta/format.ts";
-import type { CommitFailure } from "../../base/meta/outcome.ts";
-import { runTransaction } from "../../base/meta/outcome.ts";
-import { type TrashSettings, trashSettings } from "../../content/trash/period/period.store.ts";
-import { addProject } from "../../projects/lifecycle/project-creation.store.ts";
+  type ProjectName,
+  runTransaction,
+} from "../../base/index.ts";
+import { type TrashSettings, trashSettings } from "../../content/index.ts";
+import { addProject } from "../../projects/index.ts";
 import { skipMigrations } from "../migrations/list.store.ts";
 
 const libraryName = "library" as ProjectName;

@@ -5,13 +5,19 @@
 import type { Env } from "@sampan/env";
 import type { Key, Store } from "@sampan/kv/txn";
 import type { Digest, DigestAlgorithm } from "@sampan/oci/model";
-import type { BlobBody, BlobStore } from "../../base/blobs/blobs.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { describeUses, isUsed } from "../../content/damage/affected-images.store.ts";
-import { findIncompleteIndexes } from "../../content/damage/missing-children.store.ts";
-import { listStored, type StoredRecord } from "../../content/damage/stored.store.ts";
-import { addSuspects, type Suspect, suspectAt } from "../../content/damage/suspects.store.ts";
-import { type Damage, verifyStored } from "../../content/damage/verification.ts";
+import { type BlobBody, type BlobStore, withSnapshot } from "../../base/index.ts";
+import {
+  addSuspects,
+  type Damage,
+  describeUses,
+  findIncompleteIndexes,
+  isUsed,
+  listStored,
+  type StoredRecord,
+  type Suspect,
+  suspectAt,
+  verifyStored,
+} from "../../content/index.ts";
 import { findUnreadable } from "./unreadable-records.store.ts";
 
 export interface Finding {

@@ -4,28 +4,26 @@
 import type { Env } from "@sampan/env";
 import { Semaphore, type SingleFlight, waitAtMost } from "@sampan/env/async";
 import type { HealthCheck, Problem } from "@sampan/env/health";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { describeUses, isUsed } from "../../content/damage/affected-images.store.ts";
-import { dismissDenied, listDenied } from "../../content/damage/denied.store.ts";
-import { findIncompleteIndexes } from "../../content/damage/missing-children.store.ts";
+import { withSnapshot } from "../../base/index.ts";
 import {
+  type Damage,
+  describeUses,
+  dismissDenied,
   dismissSuspects,
+  type Fault,
+  findDenial,
+  findIncompleteIndexes,
+  isUsed,
+  listDenied,
+  listSuspects,
   readStored,
   type StoredRecord,
-} from "../../content/damage/stored.store.ts";
-import {
-  listSuspects,
   type Suspect,
   type SuspectsPage,
   tidySuspects,
-} from "../../content/damage/suspects.store.ts";
-import {
-  type Damage,
-  type Fault,
-  findDenial,
   type VerificationDeps,
   verifyStored,
-} from "../../content/damage/verification.ts";
+} from "../../content/index.ts";
 import { findUnreadable } from "./unreadable-records.store.ts";
 
 interface Deps extends VerificationDeps {

@@ -3,9 +3,8 @@
 import type { Env } from "@sampan/env";
 import { SingleFlight } from "@sampan/env/async";
 import { bindChecks } from "@sampan/env/health";
-import type { Feature } from "../../access/api/feature.ts";
-import { withDeps } from "../../access/api/route.ts";
-import type { Fault } from "../../content/damage/verification.ts";
+import { type Feature, withDeps } from "../../access/index.ts";
+import type { Fault } from "../../content/index.ts";
 import { repairRoutes } from "../damaged-records/repair.api.ts";
 import { createStoreCheck, type StoreCheckDeps, type StoreCheckOptions } from "./check.ts";
 import { blobStoreEmpty, contentDamaged, contentUnreadable } from "./damage.health.ts";

@@ -3,7 +3,7 @@
 
 import { type Env, errorMessage } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { sumBlobBytes } from "../../content/damage/blob-bytes.ts";
+import { sumBlobBytes } from "../../content/index.ts";
 
 export interface StorageTotal {
   /** Returns the total size of all distinct blobs, possibly a little out of date. */

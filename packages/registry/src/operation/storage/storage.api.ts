@@ -1,11 +1,15 @@
 // Storage endpoints that Harbor does not have: the garbage collector's status and the integrity
 // check. They are under /api/v2.0/system, like Harbor's garbage collection.
 
-import { read, reply, route } from "../../access/api/route.ts";
-import type { ApiGcStatus, ApiStoreCheck } from "../../base/schema/index.ts";
-import { gcStatusSchema, storeCheckSchema } from "../../base/schema/index.ts";
-import { isoTime } from "../../base/schema/time.ts";
-import { countWork, type StageStatus } from "../../content/gc/collection-status.store.ts";
+import { read, reply, route } from "../../access/index.ts";
+import {
+  type ApiGcStatus,
+  type ApiStoreCheck,
+  gcStatusSchema,
+  isoTime,
+  storeCheckSchema,
+} from "../../base/index.ts";
+import { countWork, type StageStatus } from "../../content/index.ts";
 import type { StoreCheck } from "./check.ts";
 
 const afterQuery = {

@@ -3,11 +3,8 @@
 import { errorMessage } from "@sampan/env";
 import type { Entry, Key, Reader } from "@sampan/kv/txn";
 import { type Digest, parseDigest } from "@sampan/oci/model";
-import { keyAfter, under } from "../../base/meta/keys.ts";
-import { empty } from "../../base/meta/table.ts";
-import type { AnyTable } from "../../base/meta/table-list.ts";
-import { findLostRows } from "../../content/artifacts/list-index/repair.store.ts";
-import { pushTimeRows } from "../../content/manifests/list-rows.ts";
+import { type AnyTable, empty, keyAfter, under } from "../../base/index.ts";
+import { findLostRows, pushTimeRows } from "../../content/index.ts";
 import { nameOf, whyUnreadable } from "../damaged-records/records.store.ts";
 import { tableOf, tables } from "../tables.ts";
 

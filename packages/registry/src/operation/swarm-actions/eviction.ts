@@ -1,7 +1,7 @@
 // Evicts or readmits a node on every supernode, and finds out which of them have applied that.
 
 import type { Clock } from "@sampan/env";
-import type { ApiEviction } from "../../base/schema/index.ts";
+import type { ApiEviction } from "../../base/index.ts";
 import type { Surveyed } from "./supernodes.ts";
 
 /** `nodeName` is present if the node is connected to a supernode, or was recently. */

@@ -3,9 +3,8 @@
 
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { Feature } from "../../access/api/feature.ts";
-import { withDeps } from "../../access/api/route.ts";
-import type { BlobStore } from "../../base/blobs/blobs.ts";
+import { type Feature, withDeps } from "../../access/index.ts";
+import type { BlobStore } from "../../base/index.ts";
 import { swarmJobRoutes } from "./jobs.api.ts";
 import { swarmNodeRoutes } from "./nodes.api.ts";
 import { createSupernodes, type JobPorts } from "./supernodes.ts";

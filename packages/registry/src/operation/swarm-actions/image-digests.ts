@@ -2,10 +2,8 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import type { BlobStore } from "../../base/blobs/blobs.ts";
-import { readStoredManifest } from "../../content/manifests/manifest-kinds.ts";
-import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
-import { statManifest } from "../../content/manifests/manifests.ts";
+import type { BlobStore } from "../../base/index.ts";
+import { type ManifestOf, readStoredManifest, statManifest } from "../../content/index.ts";
 
 /** A supernode accepts no more in one removal. */
 export const digestsMax = 1_280;

@@ -1,7 +1,7 @@
 // Reduces a supernode's job, which lists every node, to counts and the first few problems.
 
 import { isObject } from "@sampan/env/parse";
-import { type ApiSwarmJob, swarmJobSchema } from "../../base/schema/index.ts";
+import { type ApiSwarmJob, swarmJobSchema } from "../../base/index.ts";
 
 const problemsMax = 20;
 

@@ -3,21 +3,27 @@
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import { parseReference, parseRepositoryName } from "@sampan/oci/model";
-import { commitFailed, failed } from "../../access/api/failure.ts";
-import { type ApiReply, read, reply, route } from "../../access/api/route.ts";
-import { createPreheatCredentials } from "../../access/auth/tokens/preheat-credential.ts";
-import type { BlobStore } from "../../base/blobs/blobs.ts";
-import { readReasonToWait, waitingText } from "../../base/meta/hold.ts";
+import {
+  type ApiReply,
+  commitFailed,
+  createPreheatCredentials,
+  failed,
+  read,
+  reply,
+  route,
+} from "../../access/index.ts";
 import {
   type ApiSwarmImage,
   type ApiSwarmJob,
+  type BlobStore,
   cacheRemovalSchema,
   pathParams,
+  readReasonToWait,
   swarmJobSchema,
   swarmPreheatSchema,
-} from "../../base/schema/index.ts";
-import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
-import { statManifest } from "../../content/manifests/manifests.ts";
+  waitingText,
+} from "../../base/index.ts";
+import { type ManifestOf, statManifest } from "../../content/index.ts";
 import { digestsMax, listImageDigests } from "./image-digests.ts";
 import { summarizeJob } from "./job-summary.ts";
 import { type JobPort, type Supernodes, whyUnusable } from "./supernodes.ts";

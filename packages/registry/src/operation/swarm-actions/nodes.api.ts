@@ -1,21 +1,28 @@
 // Who belongs to the swarm: join tokens and evictions. They change no content, and an eviction may be
 // urgent, so read-only mode allows them.
 
-import { denyIfExpiring } from "../../access/api/delegation.ts";
-import { failed } from "../../access/api/failure.ts";
-import { pagedReply, pageOf, pageQuery } from "../../access/api/paging.ts";
-import { type ApiReply, type Context, reply, route } from "../../access/api/route.ts";
+import {
+  type ApiReply,
+  type Context,
+  denyIfExpiring,
+  failed,
+  pagedReply,
+  pageOf,
+  pageQuery,
+  reply,
+  route,
+} from "../../access/index.ts";
 import {
   type ApiEviction,
   arrayOf,
   evictedNodeSchema,
   evictionSchema,
+  isoTime,
   joinTokenRequestSchema,
   joinTokenSchema,
   pathParams,
   swarmControlSchema,
-} from "../../base/schema/index.ts";
-import { isoTime } from "../../base/schema/time.ts";
+} from "../../base/index.ts";
 import { changeEverywhere, type EvictionChange } from "./eviction.ts";
 import { type Supernodes, whyUnusable } from "./supernodes.ts";
 

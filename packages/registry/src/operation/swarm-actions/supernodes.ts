@@ -5,7 +5,7 @@ import { hash } from "node:crypto";
 import { type Env, err, errorMessage, ok, type Result } from "@sampan/env";
 import { waitAtMost } from "@sampan/env/async";
 import { tryParseJsonObject } from "@sampan/env/parse";
-import type { ApiNodeManagement, ApiSwarmControl } from "../../base/schema/index.ts";
+import type { ApiNodeManagement, ApiSwarmControl } from "../../base/index.ts";
 import type { RemoteSupernodes } from "../infrastructure/sources.ts";
 import { graceMs } from "../infrastructure/supernode-reads.ts";
 

@@ -2,8 +2,7 @@
 
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { Feature } from "../../access/api/feature.ts";
-import { withDeps } from "../../access/api/route.ts";
+import { type Feature, withDeps } from "../../access/index.ts";
 import { createStorageTotal } from "../storage/storage-total.api.ts";
 import { jobServiceRoutes } from "./job-service.api.ts";
 import { overviewRoutes } from "./overview.api.ts";

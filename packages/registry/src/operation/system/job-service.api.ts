@@ -2,17 +2,21 @@
 // jobs is Sampan's own.
 
 import { hostname } from "node:os";
-import { commitFailed, failed } from "../../access/api/failure.ts";
-import { pagedReply, pageOf, pageQuery } from "../../access/api/paging.ts";
-import type { ApiReply, ApiRequest, Context, ListReply } from "../../access/api/route.ts";
-import { read, reply, route } from "../../access/api/route.ts";
-import { requestActor } from "../../access/api/system-job.ts";
-import { listRecentTasks, stopTasks } from "../../base/jobs/executions.ts";
-import { isPaused, schedulerQueue, setPaused } from "../../base/jobs/queues.ts";
-import { jobTasks, type Lease, type Task } from "../../base/jobs/records.store.ts";
-import { listLeases, readLog } from "../../base/jobs/runs.ts";
-import { listSchedules } from "../../base/jobs/schedules.ts";
-import { runsHereMax } from "../../base/jobs/worker.ts";
+import {
+  type ApiReply,
+  type ApiRequest,
+  type Context,
+  commitFailed,
+  failed,
+  type ListReply,
+  pagedReply,
+  pageOf,
+  pageQuery,
+  read,
+  reply,
+  requestActor,
+  route,
+} from "../../access/index.ts";
 import {
   type ApiJob,
   type ApiJobQueue,
@@ -21,17 +25,29 @@ import {
   type ApiWorker,
   type ApiWorkerPool,
   arrayOf,
+  isoTime,
+  isPaused,
   jobQueueSchema,
   jobSchema,
   jobStatuses,
+  jobTasks,
+  type Lease,
+  listLeases,
+  listRecentTasks,
+  listSchedules,
   queueActionSchema,
+  readLog,
+  runsHereMax,
   schedulePausedSchema,
+  schedulerQueue,
   scheduleSchema,
+  setPaused,
+  stopTasks,
+  type Task,
   workerPoolSchema,
   workerSchema,
-} from "../../base/schema/index.ts";
-import { isoTime } from "../../base/schema/time.ts";
-import { preheatJob, scheduleJob } from "../../delivery/preheat/records.store.ts";
+} from "../../base/index.ts";
+import { preheatJob, scheduleJob } from "../../delivery/index.ts";
 
 const all = "all";
 const base = "/api/v2.0/jobservice";

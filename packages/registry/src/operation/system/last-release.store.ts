@@ -1,7 +1,7 @@
 // Tells release 0.5.0 from 0.6.0, whose processes write the same record about themselves.
 
 import type { Reader } from "@sampan/kv/txn";
-import { journalState } from "../../recovery/journal/tables.store.ts";
+import { journalState } from "../../recovery/index.ts";
 import { hasPointSince } from "../history/points.store.ts";
 
 /** A registry saves its history every minute. The rest allows for failed writes and for clocks. */

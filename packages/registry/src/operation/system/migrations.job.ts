@@ -2,10 +2,15 @@
 
 import { type Env, IoError } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { type Loop, longRounds, loop, type Next } from "../../base/meta/loop.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { isReadOnly } from "../../base/settings/system/configuration.store.ts";
-import { registryVersion } from "../../content/pulls/tables.store.ts";
+import {
+  isReadOnly,
+  type Loop,
+  longRounds,
+  loop,
+  type Next,
+  withSnapshot,
+} from "../../base/index.ts";
+import { registryVersion } from "../../content/index.ts";
 import { deferredMigrations } from "../migrations/list.store.ts";
 import { pendingMigrations, runMigrations } from "../migrations/migration.store.ts";
 import { allHaveVersion } from "./versions.ts";

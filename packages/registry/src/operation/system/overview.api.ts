@@ -3,22 +3,31 @@
 import type { Snapshot } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
-import type { ApiReply, ApiRequest, Context } from "../../access/api/route.ts";
-import { read, reply, route } from "../../access/api/route.ts";
-import type { Identity } from "../../access/auth/auth.ts";
-import { isAdmin } from "../../access/auth/permissions/permissions.ts";
 import {
+  type ApiReply,
+  type ApiRequest,
+  type Context,
+  type Identity,
+  isAdmin,
+  listRoles,
   type ReachableProject,
+  read,
+  reply,
+  route,
   seenProjects,
-} from "../../access/auth/permissions/visible-projects.ts";
-import { listRoles } from "../../access/members/roles.store.ts";
-import { type ProjectName, projectOf } from "../../base/core/project-name.ts";
-import type { ApiSearch, ApiSearchRepository, ApiStatistic } from "../../base/schema/index.ts";
-import { searchSchema, statisticSchema } from "../../base/schema/index.ts";
-import type { Project } from "../../base/settings/projects/projects.store.ts";
-import { countArtifacts } from "../../content/manifests/push-times.ts";
-import { pageRepositories, pageRepositoryNames } from "../../content/repositories/repositories.ts";
-import { apiProjects } from "../../projects/lifecycle/project.api.ts";
+} from "../../access/index.ts";
+import {
+  type ApiSearch,
+  type ApiSearchRepository,
+  type ApiStatistic,
+  type Project,
+  type ProjectName,
+  projectOf,
+  searchSchema,
+  statisticSchema,
+} from "../../base/index.ts";
+import { countArtifacts, pageRepositories, pageRepositoryNames } from "../../content/index.ts";
+import { apiProjects } from "../../projects/index.ts";
 import type { StorageTotal } from "../storage/storage-total.api.ts";
 
 const searchQuery = {

@@ -1,16 +1,28 @@
 // Ping, health, system information and volumes.
 
 import { errorMessage } from "@sampan/env";
-import { failed } from "../../access/api/failure.ts";
-import type { ApiReply, ApiRequest, Context } from "../../access/api/route.ts";
-import { read, reply, route } from "../../access/api/route.ts";
-import type { BlobStore } from "../../base/blobs/blobs.ts";
-import type { ProjectName } from "../../base/core/project-name.ts";
-import type { ApiHealth, ApiSystemInfo, ApiVolumes } from "../../base/schema/index.ts";
-import { healthSchema, systemInfoSchema, volumesSchema } from "../../base/schema/index.ts";
-import { isoTime } from "../../base/schema/time.ts";
-import { findProject } from "../../base/settings/projects/projects.store.ts";
-import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
+import {
+  type ApiReply,
+  type ApiRequest,
+  type Context,
+  failed,
+  read,
+  reply,
+  route,
+} from "../../access/index.ts";
+import {
+  type ApiHealth,
+  type ApiSystemInfo,
+  type ApiVolumes,
+  type BlobStore,
+  findProject,
+  healthSchema,
+  isoTime,
+  type ProjectName,
+  readConfiguration,
+  systemInfoSchema,
+  volumesSchema,
+} from "../../base/index.ts";
 
 /** The Harbor version whose API this implements. Clients use it to detect features. */
 const harborVersion = "v2.15.0";

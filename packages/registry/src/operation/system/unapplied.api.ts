@@ -2,11 +2,8 @@
 // send them or a released version accepted them. If such a field has a value that asks for
 // something, the reply names it in a `Warning` header.
 
-import type { AnyReply, ApiRequest } from "../../access/api/route.ts";
-import { withWarnings } from "../../access/api/unapplied.ts";
-import { groupTypeIds } from "../../access/groups/group.core.ts";
-import { findProjectSetting } from "../../base/schema/project-settings.ts";
-import { isProxyKey } from "../../base/settings/projects/project-metadata.api.ts";
+import { type AnyReply, type ApiRequest, groupTypeIds, withWarnings } from "../../access/index.ts";
+import { findProjectSetting, isProxyKey } from "../../base/index.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 /** Returns a sentence for each field without effect, and false for the others. */

@@ -2,11 +2,8 @@
 
 import { type Env, err, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { isInstalled } from "../../base/meta/format.ts";
-import { ignoreUnreadable } from "../../base/meta/record-bytes.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { listRunning, rollCall } from "../../content/pulls/roll-call.ts";
-import type { CounterRecord } from "../../content/pulls/tables.store.ts";
+import { ignoreUnreadable, isInstalled, withSnapshot } from "../../base/index.ts";
+import { type CounterRecord, listRunning, rollCall } from "../../content/index.ts";
 import { isUsedBy050 } from "./last-release.store.ts";
 
 /** Returns true if every running registry has at least this `registryVersion`. It may wait for answers. */

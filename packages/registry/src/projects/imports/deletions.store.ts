@@ -4,29 +4,32 @@
 import { ok, type Result } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import type { CommitFailure } from "../../base/meta/outcome.ts";
-import { scanPages } from "../../base/meta/scan-pages.ts";
-import { oneSnapshot, withSnapshot } from "../../base/meta/snapshot.ts";
-import type { ApiImportedDeletion } from "../../base/schema/index.ts";
-import { deleteArtifact } from "../../content/artifacts/deletion/artifact-removal.store.ts";
-import { planDeletion, tagsOf } from "../../content/artifacts/deletion/dependants.store.ts";
 import {
+  type ApiImportedDeletion,
+  type CommitFailure,
+  oneSnapshot,
+  scanPages,
+  withSnapshot,
+} from "../../base/index.ts";
+import {
+  areCopies,
+  deleteArtifact,
+  deleteRepository,
+  deleteTagUnless,
   findImmutable,
-  readImmutableTags,
-} from "../../content/immutability/immutable-tags.store.ts";
-import { isChild } from "../../content/manifests/artifact-visibility.ts";
-import {
+  findRepository,
+  findSubject,
+  hasTrash,
+  isChild,
+  listManifests,
   type ManifestOf,
   manifestLinks,
+  planDeletion,
+  readImmutableTags,
+  subjectOfTag,
   tagRecords,
-} from "../../content/manifests/manifest-records.ts";
-import { deleteTagUnless } from "../../content/manifests/manifest-removal.ts";
-import { listManifests } from "../../content/manifests/manifests.ts";
-import { areCopies } from "../../content/repositories/imported.store.ts";
-import { findRepository } from "../../content/repositories/repositories.ts";
-import { deleteRepository } from "../../content/repositories/repository-deletion.store.ts";
-import { findSubject, subjectOfTag } from "../../content/tags/accessory-tags.ts";
-import { hasTrash } from "../../content/trash/entries/capture.store.ts";
+  tagsOf,
+} from "../../content/index.ts";
 import type { Import } from "./updates.store.ts";
 
 export interface ImportedDeletion extends Import {

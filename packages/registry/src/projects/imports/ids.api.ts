@@ -1,10 +1,7 @@
 // The route through which an import reserves the IDs that objects have at its source.
 
-import { commitFailed, failed } from "../../access/api/failure.ts";
-import { reply, route } from "../../access/api/route.ts";
-import { actorOf } from "../../access/auth/auth.ts";
-import { reserveIds } from "../../base/meta/imported-ids.store.ts";
-import { importedIdStatesSchema, importedIdsSchema } from "../../base/schema/index.ts";
+import { actorOf, commitFailed, failed, reply, route } from "../../access/index.ts";
+import { importedIdStatesSchema, importedIdsSchema, reserveIds } from "../../base/index.ts";
 
 export const importedIdRoutes = [
   route({

@@ -4,20 +4,24 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import { parseDigest, parseRepositoryName, parseTag, type RepositoryName } from "@sampan/oci/model";
-import { commitFailed, failed } from "../../access/api/failure.ts";
-import type { ApiReply, ApiRequest, Context } from "../../access/api/route.ts";
-import { read, reply, route } from "../../access/api/route.ts";
-import { actorOf } from "../../access/auth/auth.ts";
-import { projectOf } from "../../base/core/project-name.ts";
-import type {
-  ApiImportedArtifact,
-  ApiImportedContent,
-  ApiImportedDeletion,
-  ApiImportedDeletionRequest,
-  ApiImportState,
-  ApiImportStates,
-} from "../../base/schema/index.ts";
 import {
+  type ApiReply,
+  type ApiRequest,
+  actorOf,
+  type Context,
+  commitFailed,
+  failed,
+  read,
+  reply,
+  route,
+} from "../../access/index.ts";
+import {
+  type ApiImportedArtifact,
+  type ApiImportedContent,
+  type ApiImportedDeletion,
+  type ApiImportedDeletionRequest,
+  type ApiImportState,
+  type ApiImportStates,
   importedContentSchema,
   importedDeletionRequestSchema,
   importedDeletionSchema,
@@ -25,7 +29,8 @@ import {
   importedReferencesSchema,
   importedTagsMax,
   importStatesSchema,
-} from "../../base/schema/index.ts";
+  projectOf,
+} from "../../base/index.ts";
 import {
   deleteImportedArtifact,
   deleteImportedRepository,

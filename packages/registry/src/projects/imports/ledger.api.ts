@@ -1,9 +1,7 @@
 // The routes of the import ledger.
 
-import { commitFailed } from "../../access/api/failure.ts";
-import { read, reply, route } from "../../access/api/route.ts";
-import { currentTimestamp } from "../../base/meta/snapshot.ts";
-import { importBacklogSchema, importLedgerSchema } from "../../base/schema/index.ts";
+import { commitFailed, read, reply, route } from "../../access/index.ts";
+import { currentTimestamp, importBacklogSchema, importLedgerSchema } from "../../base/index.ts";
 import { hasUnloggedEvents, listEntries, writeEntries } from "./ledger.store.ts";
 
 const path = "/api/v2.0/system/import-ledger";

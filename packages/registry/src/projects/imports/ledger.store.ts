@@ -2,12 +2,17 @@
 
 import { ok, type Result } from "@sampan/env";
 import type { Reader, Store, Timestamp } from "@sampan/kv/txn";
-import { outboxFrom } from "../../base/events/tables.ts";
-import { text } from "../../base/meta/key-formats.ts";
-import { underAfter } from "../../base/meta/keys.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { json, table } from "../../base/meta/table.ts";
-import { type ApiImportLedger, ledgerEntriesMax } from "../../base/schema/index.ts";
+import {
+  type ApiImportLedger,
+  type CommitFailure,
+  json,
+  ledgerEntriesMax,
+  outboxFrom,
+  runTransaction,
+  table,
+  text,
+  underAfter,
+} from "../../base/index.ts";
 
 type Entry = ApiImportLedger["entries"][number];
 

@@ -3,12 +3,20 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { getGroups } from "../../base/meta/groups.ts";
-import type { ApiImportedReferences, ApiImportedTagState } from "../../base/schema/index.ts";
-import { tagRecords, tagsRange } from "../../content/manifests/manifest-records.ts";
-import { listManifests } from "../../content/manifests/manifests.ts";
-import { importedManifests } from "../../content/repositories/imported.store.ts";
-import { nextTagVersion, tagStateOf, tombstoneKey } from "../../content/tags/tag-versions.ts";
+import {
+  type ApiImportedReferences,
+  type ApiImportedTagState,
+  getGroups,
+} from "../../base/index.ts";
+import {
+  importedManifests,
+  listManifests,
+  nextTagVersion,
+  tagRecords,
+  tagStateOf,
+  tagsRange,
+  tombstoneKey,
+} from "../../content/index.ts";
 import { type Import, isUsablePushTime, type SourceArtifact } from "./updates.store.ts";
 
 const pageSize = 1_000;

@@ -9,36 +9,40 @@ import {
   type Tag,
   tagVersionAheadMsMax,
 } from "@sampan/oci/model";
-import { readBatch } from "../../base/meta/batch.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { live } from "../../base/meta/record-state.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import type { ApiImportState } from "../../base/schema/index.ts";
 import {
-  putDescription,
-  readDescriptions,
-} from "../../content/artifacts/repositories/repository-descriptions.store.ts";
-import { hasDamagedPart } from "../../content/damage/affected-images.store.ts";
-import { hasSuspects } from "../../content/damage/suspects.store.ts";
-import { repushes } from "../../content/gc/tables.ts";
+  type ApiImportState,
+  type CommitFailure,
+  live,
+  readBatch,
+  runTransaction,
+  withSnapshot,
+} from "../../base/index.ts";
 import {
   artifactLabelsMax,
-  labelIdsOf,
-  mayHave,
-  writeArtifactLabel,
-} from "../../content/labels/artifact-labels.store.ts";
-import { findLabels } from "../../content/labels/labels.store.ts";
-import { type ManifestOf, manifestLinks } from "../../content/manifests/manifest-records.ts";
-import { movePushTime } from "../../content/manifests/push-times.ts";
-import { putPullTime } from "../../content/pulls/pulls.store.ts";
-import { decodeNumber, pullCounts, pullTimes } from "../../content/pulls/tables.store.ts";
-import {
+  decodeNumber,
+  findLabels,
+  findRepository,
+  hasDamagedPart,
+  hasSuspects,
   importedManifests,
   importedRepositories,
+  labelIdsOf,
+  type ManifestOf,
+  manifestLinks,
+  manifestTags,
+  mayHave,
+  movePushTime,
+  pullCounts,
+  pullTimes,
+  putDescription,
+  putPullTime,
+  putTagPulls,
   type RepositoryValues,
-} from "../../content/repositories/imported.store.ts";
-import { findRepository, repositoryRecords } from "../../content/repositories/repositories.ts";
-import { manifestTags, putTagPulls } from "../../content/tags/tag-times.ts";
+  readDescriptions,
+  repositoryRecords,
+  repushes,
+  writeArtifactLabel,
+} from "../../content/index.ts";
 
 export interface Import {
   readonly repository: RepositoryName;

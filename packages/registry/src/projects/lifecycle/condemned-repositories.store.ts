@@ -3,17 +3,14 @@
 import { ok } from "@sampan/env";
 import { unlessAborted } from "@sampan/env/async";
 import type { Entry, Store, Transaction } from "@sampan/kv/txn";
-import { runTransaction } from "../../base/meta/outcome.ts";
-import { scanPages } from "../../base/meta/scan-pages.ts";
-import { snapshotPerRead } from "../../base/meta/snapshot.ts";
-import { isReadOnly } from "../../base/settings/system/configuration.store.ts";
-import { manifestLinks } from "../../content/manifests/manifest-records.ts";
+import { isReadOnly, runTransaction, scanPages, snapshotPerRead } from "../../base/index.ts";
 import {
   decodeRepository,
+  isBeingDeleted,
+  manifestLinks,
   repositoriesRange,
   repositoryRecords,
-} from "../../content/repositories/repositories.ts";
-import { isBeingDeleted } from "../../content/repositories/repository-removal.ts";
+} from "../../content/index.ts";
 
 const pageRepositories = 200;
 

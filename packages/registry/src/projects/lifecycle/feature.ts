@@ -2,8 +2,8 @@
 
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { Feature } from "../../access/api/feature.ts";
-import { dailySweep, loop } from "../../base/meta/loop.ts";
+import type { Feature } from "../../access/index.ts";
+import { dailySweep, loop } from "../../base/index.ts";
 import { allowlistChangeRoutes } from "../settings/allowlist-changes.api.ts";
 import { rulesRoutes } from "../settings/following.api.ts";
 import { metadataRoutes } from "../settings/metadatas.api.ts";

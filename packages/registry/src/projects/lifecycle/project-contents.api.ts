@@ -3,27 +3,30 @@
 import type { Snapshot } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
-import { commitFailed, failed } from "../../access/api/failure.ts";
 import {
   type ApiReply,
   type ApiRequest,
+  actorOf,
+  allowedRepositories,
   type Context,
+  commitFailed,
+  failed,
   projectIn,
   reachedIn,
   read,
   reply,
-} from "../../access/api/route.ts";
-import { actorOf } from "../../access/auth/identity.ts";
-import { allowedRepositories } from "../../access/auth/permissions/permissions.ts";
-import type { ApiPurged } from "../../base/schema/trash.ts";
-import { projectDeletions } from "../../content/gc/tables.ts";
+} from "../../access/index.ts";
+import type { ApiPurged } from "../../base/index.ts";
 import {
+  blobsIn,
+  checkedBlobsMax,
+  filteredNames,
   findImmutable,
+  permanentQuery,
+  projectDeletions,
+  purgeEntries,
   readImmutableTags,
-} from "../../content/immutability/immutable-tags.store.ts";
-import { filteredNames } from "../../content/repositories/repositories.ts";
-import { blobsIn, permanentQuery } from "../../content/trash/entries/permanent.api.ts";
-import { checkedBlobsMax, purgeEntries } from "../../content/trash/entries/purge.store.ts";
+} from "../../content/index.ts";
 import { hasRepositories } from "./project.api.ts";
 import { deleteProject } from "./project-removal.store.ts";
 

@@ -2,37 +2,35 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
-import { newMemberId, putMember } from "../../access/members/members.store.ts";
-import { userIds } from "../../access/users/tables.store.ts";
-import type { ProjectName } from "../../base/core/project-name.ts";
-import { createOutbox, type Outbox } from "../../base/events/outbox.ts";
-import { idSequences, takeId } from "../../base/meta/imported-ids.store.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { lineUpForNumber } from "../../base/meta/settings.ts";
-import {
-  type CveAllowlist,
-  emptyAllowlist,
-  replacedAllowlist,
-} from "../../base/settings/projects/allowlist.core.ts";
-import { setLocalName } from "../../base/settings/projects/local-names.store.ts";
-import { type MirrorExists, moveMirror } from "../../base/settings/projects/names.store.ts";
-import { withPolicyDefaults } from "../../base/settings/projects/policy-defaults.core.ts";
+import { newMemberId, putMember, userIds } from "../../access/index.ts";
 import {
   auditRouting,
+  type CommitFailure,
+  type CveAllowlist,
+  createOutbox,
+  emptyAllowlist,
+  idSequences,
+  lineUpForNumber,
+  type MirrorExists,
+  moveMirror,
   type OnCreated,
-  projectIn,
-  putIsPublic,
-} from "../../base/settings/projects/projects.store.ts";
-import {
+  type Outbox,
   type Project,
   type ProjectMetadata,
+  type ProjectName,
   projectIds,
+  projectIn,
   projectRecords,
+  putIsPublic,
   type Routing,
-} from "../../base/settings/projects/tables.store.ts";
-import { unlimitedBytes } from "../../content/quotas/quota.core.ts";
-import { addQuota } from "../../content/quotas/quotas.store.ts";
-import { linkUpstream } from "../../remote/proxy-cache/upstream-links.store.ts";
+  replacedAllowlist,
+  runTransaction,
+  setLocalName,
+  takeId,
+  withPolicyDefaults,
+} from "../../base/index.ts";
+import { addQuota, unlimitedBytes } from "../../content/index.ts";
+import { linkUpstream } from "../../remote/index.ts";
 
 export interface ProjectCreation {
   readonly name: ProjectName;

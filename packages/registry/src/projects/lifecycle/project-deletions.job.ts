@@ -2,10 +2,15 @@
 
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { ProjectName } from "../../base/core/project-name.ts";
-import { type Fail, type Loop, longRounds, loop } from "../../base/meta/loop.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { projectDeletions } from "../../content/gc/tables.ts";
+import {
+  type Fail,
+  type Loop,
+  longRounds,
+  loop,
+  type ProjectName,
+  withSnapshot,
+} from "../../base/index.ts";
+import { projectDeletions } from "../../content/index.ts";
 import { finishProjectDeletion } from "./project-removal.store.ts";
 
 const pollMs = 2_000;

@@ -3,11 +3,15 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
-import type { ProjectName } from "../../base/core/project-name.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { findProject, type Project } from "../../base/settings/projects/projects.store.ts";
-import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
-import { type PendingProjectDeletion, projectDeletions } from "../../content/gc/tables.ts";
+import {
+  type CommitFailure,
+  findProject,
+  type Project,
+  type ProjectName,
+  readConfiguration,
+  runTransaction,
+} from "../../base/index.ts";
+import { type PendingProjectDeletion, projectDeletions } from "../../content/index.ts";
 
 export type StepBody<Value> = (
   transaction: Transaction,

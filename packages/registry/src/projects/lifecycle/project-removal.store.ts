@@ -12,55 +12,65 @@ import { type Env, err, ok, type Result } from "@sampan/env";
 import { unlessAborted } from "@sampan/env/async";
 import type { Key, Range, Store, Timestamp, Transaction } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { removeProjectMembers } from "../../access/members/members.store.ts";
-import { keepRobot, keptRobots } from "../../access/robots/kept-robots.store.ts";
-import { removeProjectRobots } from "../../access/robots/robots.store.ts";
-import type { ProjectName } from "../../base/core/project-name.ts";
-import { endProjectLog } from "../../base/events/event-index.ts";
-import { readHead } from "../../base/events/log.ts";
-import { createOutbox } from "../../base/events/outbox.ts";
-import { inProject } from "../../base/meta/keys.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { live } from "../../base/meta/record-state.ts";
-import { scanPages } from "../../base/meta/scan-pages.ts";
-import { oneSnapshot, withSnapshot } from "../../base/meta/snapshot.ts";
-import { deletePage } from "../../base/meta/table-scans.ts";
-import { keptSettings } from "../../base/settings/projects/deleted-projects.store.ts";
-import { setLocalName } from "../../base/settings/projects/local-names.store.ts";
-import { moveMirror, reserveName } from "../../base/settings/projects/names.store.ts";
-import { findProject, type Project } from "../../base/settings/projects/projects.store.ts";
 import {
+  keepRobot,
+  keptRobots,
+  removeProjectMembers,
+  removeProjectRobots,
+} from "../../access/index.ts";
+import {
+  type CommitFailure,
+  createOutbox,
+  deletePage,
+  endProjectLog,
+  findProject,
+  inProject,
+  isReadOnly,
+  keptSettings,
+  live,
+  moveMirror,
+  oneSnapshot,
+  type Project,
+  type ProjectName,
   projectIds,
   projectRecords,
   publicProjects,
-} from "../../base/settings/projects/tables.store.ts";
-import { isReadOnly, readConfiguration } from "../../base/settings/system/configuration.store.ts";
-import { condemnLinksPage } from "../../content/blobs/blob-links.ts";
-import { type PendingProjectDeletion, projectDeletions } from "../../content/gc/tables.ts";
+  readConfiguration,
+  readHead,
+  reserveName,
+  runTransaction,
+  scanPages,
+  setLocalName,
+  withSnapshot,
+} from "../../base/index.ts";
 import {
-  findImmutable,
-  readImmutableTags,
-} from "../../content/immutability/immutable-tags.store.ts";
-import { type Label, removeProjectLabels } from "../../content/labels/labels.store.ts";
-import { manifestLinks } from "../../content/manifests/manifest-records.ts";
-import { quotaRecords, removeQuota } from "../../content/quotas/tables.store.ts";
-import { blobLinks } from "../../content/references.ts";
-import {
+  advanceDeletion,
   anyRepositories,
+  auditPurge,
+  blobLinks,
+  condemnLinksPage,
+  condemnLive,
   decodeRepository,
+  findImmutable,
+  type Label,
+  listDeletions,
   listRepositoryNames,
+  manifestLinks,
+  type PendingProjectDeletion,
+  projectDeletions,
+  purgeEntries,
+  quotaRecords,
   type RepositoryCursor,
+  readImmutableTags,
+  readTrashPeriod,
+  removeProjectLabels,
+  removeProjectTombstones,
+  removeQuota,
   repositoriesRange,
   repositoryRecords,
-} from "../../content/repositories/repositories.ts";
-import { condemnLive } from "../../content/repositories/repository-deletion.store.ts";
-import { advanceDeletion, listDeletions } from "../../content/repositories/repository-removal.ts";
-import { removeProjectTombstones } from "../../content/tags/tag-versions.ts";
-import { auditPurge, purgeEntries } from "../../content/trash/entries/purge.store.ts";
-import { readTrashPeriod } from "../../content/trash/period/period.store.ts";
-import { undoneDeletions } from "../../content/trash/restored.store.ts";
-import { upstreamLinks } from "../../remote/proxy-cache/upstream-links.store.ts";
-import { overrides } from "../../remote/routing/overrides.store.ts";
+  undoneDeletions,
+} from "../../content/index.ts";
+import { overrides, upstreamLinks } from "../../remote/index.ts";
 import { deleteProjectRecords, purgeProjectRecords } from "../tables.ts";
 import { keepProject, keepSetting } from "../undo/projects/deleted.store.ts";
 import { runDeletionStep, type StepBody, type StepFailure } from "./project-deletions.store.ts";

@@ -1,18 +1,30 @@
 // The routes /api/v2.0/projects/{project}/summary and /_deletable.
 
 import type { Snapshot } from "@sampan/kv/txn";
-import { projectIn, projectParams, read, reply, route } from "../../access/api/route.ts";
-import type { Identity } from "../../access/auth/auth.ts";
-import { subjectIn } from "../../access/auth/permissions/permissions.ts";
-import { seenRepositories } from "../../access/auth/permissions/visible-projects.ts";
-import { listGroupMembers, listMembers } from "../../access/members/members.store.ts";
-import { mayInProject, type Role } from "../../base/core/rbac.ts";
-import type { ApiProjectDeletable, ApiProjectSummary } from "../../base/schema/index.ts";
-import { projectDeletableSchema, projectSummarySchema } from "../../base/schema/index.ts";
-import { isoTime } from "../../base/schema/time.ts";
-import type { Project } from "../../base/settings/projects/projects.store.ts";
-import { readQuota } from "../../content/quotas/quotas.store.ts";
-import { remoteRegistries } from "../../remote/registries/remote-registries.store.ts";
+import {
+  type Identity,
+  listGroupMembers,
+  listMembers,
+  projectIn,
+  projectParams,
+  read,
+  reply,
+  route,
+  seenRepositories,
+  subjectIn,
+} from "../../access/index.ts";
+import {
+  type ApiProjectDeletable,
+  type ApiProjectSummary,
+  isoTime,
+  mayInProject,
+  type Project,
+  projectDeletableSchema,
+  projectSummarySchema,
+  type Role,
+} from "../../base/index.ts";
+import { readQuota } from "../../content/index.ts";
+import { remoteRegistries } from "../../remote/index.ts";
 import { countRepositories, hasRepositories } from "./project.api.ts";
 import { findObstacle, recursiveQuery } from "./project-contents.api.ts";
 

@@ -1,19 +1,25 @@
 // Renders projects in Harbor's form.
 
 import type { Snapshot } from "@sampan/kv/txn";
-import type { Identity } from "../../access/auth/auth.ts";
-import { subjectIn } from "../../access/auth/permissions/permissions.ts";
-import { seenRepositories } from "../../access/auth/permissions/visible-projects.ts";
-import type { Assignment } from "../../access/members/members.store.ts";
-import { findRoles, withOwnPermissions } from "../../access/members/roles.store.ts";
-import { idOfRole, type RoleGrant } from "../../base/core/rbac.ts";
-import type { RepositoryFilter } from "../../base/core/repository-limit.ts";
-import type { ApiProject } from "../../base/schema/index.ts";
-import { isoTime } from "../../base/schema/time.ts";
-import { apiAllowlist } from "../../base/settings/projects/allowlist.api.ts";
-import type { Project } from "../../base/settings/projects/projects.store.ts";
-import { pageRepositories } from "../../content/repositories/repositories.ts";
-import { apiRouting } from "../../remote/routing/settings.api.ts";
+import {
+  type Assignment,
+  findRoles,
+  type Identity,
+  seenRepositories,
+  subjectIn,
+  withOwnPermissions,
+} from "../../access/index.ts";
+import {
+  type ApiProject,
+  apiAllowlist,
+  idOfRole,
+  isoTime,
+  type Project,
+  type RepositoryFilter,
+  type RoleGrant,
+} from "../../base/index.ts";
+import { pageRepositories } from "../../content/index.ts";
+import { apiRouting } from "../../remote/index.ts";
 
 /** Includes the caller's role in each project. */
 export async function apiProjects(

@@ -3,49 +3,67 @@
 import { assert } from "@sampan/env";
 import type { Snapshot } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
-import { commitFailed, failed } from "../../access/api/failure.ts";
-import type { Condition } from "../../access/api/filter.ts";
-import { jsonList, jsonTexts } from "../../access/api/json-list.ts";
-import { type Listing, listed, pageOfList } from "../../access/api/listing.ts";
-import { pagedReply, pageQuery } from "../../access/api/paging.ts";
-import { parseBoolean } from "../../access/api/query.ts";
-import type { ApiReply, ApiRequest, Context } from "../../access/api/route.ts";
-import { projectIn, projectParams, read, reply, route } from "../../access/api/route.ts";
-import { withWarnings } from "../../access/api/unapplied.ts";
-import { actorOf } from "../../access/auth/auth.ts";
-import { administersProjects, isAdmin } from "../../access/auth/permissions/permissions.ts";
-import { seenProjects } from "../../access/auth/permissions/visible-projects.ts";
-import { parseProjectName } from "../../base/core/project-name.ts";
-import { formatTrashPeriod } from "../../base/core/trash-period.ts";
-import type { ApiProjectRequest, ApiProjectUpdate } from "../../base/schema/index.ts";
 import {
+  type ApiReply,
+  type ApiRequest,
+  actorOf,
+  administersProjects,
+  type Condition,
+  type Context,
+  commitFailed,
+  failed,
+  isAdmin,
+  jsonList,
+  jsonTexts,
+  type Listing,
+  listed,
+  pagedReply,
+  pageOfList,
+  pageQuery,
+  parseBoolean,
+  projectIn,
+  projectParams,
+  read,
+  reply,
+  route,
+  seenProjects,
+  withWarnings,
+} from "../../access/index.ts";
+import {
+  type ApiProjectRequest,
+  type ApiProjectUpdate,
   arrayOf,
+  changeProject,
+  findProject,
+  formatTrashPeriod,
+  type OnCreated,
+  type Project,
+  pageProjects,
+  parseProjectName,
   projectRequestSchema,
   projectSchema,
   projectUpdateSchema,
+  purgedSchema,
+  readConfiguration,
+  readSettings,
   trashGuaranteeHeader,
   trashRetentionHeader,
-} from "../../base/schema/index.ts";
-import { purgedSchema } from "../../base/schema/trash.ts";
-import { readSettings } from "../../base/settings/projects/project-settings.api.ts";
-import type { OnCreated, Project } from "../../base/settings/projects/projects.store.ts";
+} from "../../base/index.ts";
 import {
-  changeProject,
-  findProject,
-  pageProjects,
-} from "../../base/settings/projects/projects.store.ts";
-import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
-import { storageLimitProblem } from "../../content/quotas/quota.core.ts";
-import { setStorageLimit } from "../../content/quotas/quotas.api.ts";
-import { denyShorterPeriod } from "../../content/trash/period/period.api.ts";
-import { readMinAgeMs, readTrashPeriod } from "../../content/trash/period/period.store.ts";
+  denyShorterPeriod,
+  readMinAgeMs,
+  readTrashPeriod,
+  setStorageLimit,
+  storageLimitProblem,
+} from "../../content/index.ts";
 import {
+  compareNames,
   denyMirror,
   denyMirrorFilter,
   denyProjectName,
-} from "../../remote/routing/refusals.api.ts";
-import { mirrorExists, readRouting } from "../../remote/routing/settings.api.ts";
-import { compareNames } from "../../remote/routing/shared-names.ts";
+  mirrorExists,
+  readRouting,
+} from "../../remote/index.ts";
 import { projectAudit } from "../settings/audit.api.ts";
 import { denyExclusion } from "../settings/exclusion.api.ts";
 import {

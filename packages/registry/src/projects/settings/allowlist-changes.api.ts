@@ -1,22 +1,27 @@
 // Changes single entries of an allowlist in one transaction. Harbor's routes replace the whole list.
 
-import { viaRoute } from "../../access/api/audit-state.ts";
-import { commitFailed, failed } from "../../access/api/failure.ts";
-import type { ApiReply, ApiRequest, Context } from "../../access/api/route.ts";
-import { projectParams, reply, route } from "../../access/api/route.ts";
-import { actorOf } from "../../access/auth/auth.ts";
+import {
+  type ApiReply,
+  type ApiRequest,
+  actorOf,
+  type Context,
+  commitFailed,
+  failed,
+  projectParams,
+  reply,
+  route,
+  viaRoute,
+} from "../../access/index.ts";
 import {
   type ApiAllowlistChange,
   allowlistChangeSchema,
-  allowlistEntriesMax,
-} from "../../base/schema/index.ts";
-import {
   allowlistEnds,
+  allowlistEntriesMax,
   type CveAllowlist,
   changedAllowlist,
-} from "../../base/settings/projects/allowlist.core.ts";
-import { changeProject } from "../../base/settings/projects/projects.store.ts";
-import { editSystemAllowlist } from "../../security/vulnerability-policy/system-allowlist.store.ts";
+  changeProject,
+} from "../../base/index.ts";
+import { editSystemAllowlist } from "../../security/index.ts";
 import { denyWeakening } from "../system-policy/weakening.api.ts";
 import { projectAudit } from "./audit.api.ts";
 

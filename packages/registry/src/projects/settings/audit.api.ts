@@ -1,8 +1,7 @@
 // What the audit log records about a change to a project.
 
-import { type Audit, projectIn } from "../../access/api/route.ts";
-import { apiAllowlist } from "../../base/settings/projects/allowlist.api.ts";
-import { findProject } from "../../base/settings/projects/projects.store.ts";
+import { type Audit, projectIn } from "../../access/index.ts";
+import { apiAllowlist, findProject } from "../../base/index.ts";
 import { apiMetadata } from "../lifecycle/project.api.ts";
 
 export const projectAudit: Audit = {

@@ -1,9 +1,8 @@
 // Refuses a new pattern for the repositories that need no signature if a rule could not have it either.
 
-import { failed } from "../../access/api/failure.ts";
-import { type ApiReply, type Context, read } from "../../access/api/route.ts";
-import type { Project } from "../../base/settings/projects/projects.store.ts";
-import { findRuleProblem } from "../../content/tags/rule-matches.ts";
+import { type ApiReply, type Context, failed, read } from "../../access/index.ts";
+import type { Project } from "../../base/index.ts";
+import { findRuleProblem } from "../../content/index.ts";
 
 const key = "content_trust_excluded_repositories";
 

@@ -2,41 +2,49 @@
 
 import { err, ok } from "@sampan/env";
 import type { Transaction } from "@sampan/kv/txn";
-import { commitFailed, failed } from "../../access/api/failure.ts";
-import type { ApiReply, ApiRequest, Context } from "../../access/api/route.ts";
-import { projectIn, projectParams, read, reply, route } from "../../access/api/route.ts";
-import { actorOf } from "../../access/auth/auth.ts";
-import { subjectIn } from "../../access/auth/permissions/permissions.ts";
-import { parseProjectName } from "../../base/core/project-name.ts";
-import { mayInProject, repositoriesFor } from "../../base/core/rbac.ts";
-import { runTransaction } from "../../base/meta/outcome.ts";
+import {
+  type ApiReply,
+  type ApiRequest,
+  actorOf,
+  type Context,
+  commitFailed,
+  failed,
+  projectIn,
+  projectParams,
+  read,
+  reply,
+  route,
+  subjectIn,
+} from "../../access/index.ts";
 import {
   type ApiRulesOffer,
   type ApiRulesReceipt,
-  followingSchema,
-  followRequestSchema,
-  projectRulesSchema,
-  rulesOfferSchema,
-  rulesReceiptSchema,
-  type Visibility,
-} from "../../base/schema/index.ts";
-import {
   findProject,
   findProjectById,
+  followingSchema,
+  followRequestSchema,
+  mayInProject,
   type Project,
-} from "../../base/settings/projects/projects.store.ts";
+  parseProjectName,
+  projectRulesSchema,
+  repositoriesFor,
+  rulesOfferSchema,
+  rulesReceiptSchema,
+  runTransaction,
+  type Visibility,
+} from "../../base/index.ts";
 import {
   beginFollowing,
   follow,
   type Offer,
   type OfferRefusal,
+  readAsSource,
   readFollowing,
   receive,
+  requiresSignatures,
   stopFollowing,
-} from "../../remote/replication/rules/followers.ts";
-import { readAsSource } from "../../remote/replication/rules/project-rules.ts";
-import { requiresSignatures } from "../../remote/replication/rules/strictest.ts";
-import { wire } from "../../remote/replication/rules/wire.api.ts";
+  wire,
+} from "../../remote/index.ts";
 import { createFromRequest, nameRule } from "../lifecycle/projects.api.ts";
 import { denyVisibility } from "./visibility.api.ts";
 

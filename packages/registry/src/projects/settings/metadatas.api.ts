@@ -1,18 +1,33 @@
 // The routes for single keys of project metadata: /api/v2.0/projects/{project}/metadatas/.
 
-import { commitFailed, failed } from "../../access/api/failure.ts";
-import type { ApiReply, ApiRequest, Context } from "../../access/api/route.ts";
-import { projectIn, projectParams, reply, route } from "../../access/api/route.ts";
-import { actorOf } from "../../access/auth/auth.ts";
-import { pathParams } from "../../base/schema/api.ts";
-import { type ApiMetadata, metadataSchema } from "../../base/schema/index.ts";
-import { readMetadata } from "../../base/settings/projects/project-metadata.api.ts";
-import { changeProject, type ProjectChange } from "../../base/settings/projects/projects.store.ts";
-import { filterChangeProblem } from "../../base/settings/projects/repository-filter.ts";
-import { denyShorterPeriod } from "../../content/trash/period/period.api.ts";
-import { denyMirrorFilter } from "../../remote/routing/refusals.api.ts";
-import { mirrorExists, virtualPolicyProblem } from "../../remote/routing/settings.api.ts";
-import { compareNames } from "../../remote/routing/shared-names.ts";
+import {
+  type ApiReply,
+  type ApiRequest,
+  actorOf,
+  type Context,
+  commitFailed,
+  failed,
+  projectIn,
+  projectParams,
+  reply,
+  route,
+} from "../../access/index.ts";
+import {
+  type ApiMetadata,
+  changeProject,
+  filterChangeProblem,
+  metadataSchema,
+  type ProjectChange,
+  pathParams,
+  readMetadata,
+} from "../../base/index.ts";
+import { denyShorterPeriod } from "../../content/index.ts";
+import {
+  compareNames,
+  denyMirrorFilter,
+  mirrorExists,
+  virtualPolicyProblem,
+} from "../../remote/index.ts";
 import { apiMetadata } from "../lifecycle/project.api.ts";
 import { denyWeakening } from "../system-policy/weakening.api.ts";
 import { projectAudit } from "./audit.api.ts";

@@ -1,14 +1,23 @@
 // Decides whether a caller may make a project public or internal.
 
 import { err, ok, type Result } from "@sampan/env";
-import { failed } from "../../access/api/failure.ts";
-import { type ApiReply, type Context, read } from "../../access/api/route.ts";
-import { actorOf, type Identity } from "../../access/auth/auth.ts";
-import { administersProjects, subjectIn } from "../../access/auth/permissions/permissions.ts";
-import { mayPublish } from "../../base/core/robot-permissions.ts";
-import type { ApiProjectUpdate } from "../../base/schema/index.ts";
-import type { Project, ProjectChange } from "../../base/settings/projects/projects.store.ts";
-import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
+import {
+  type ApiReply,
+  actorOf,
+  administersProjects,
+  type Context,
+  failed,
+  type Identity,
+  read,
+  subjectIn,
+} from "../../access/index.ts";
+import {
+  type ApiProjectUpdate,
+  mayPublish,
+  type Project,
+  type ProjectChange,
+  readConfiguration,
+} from "../../base/index.ts";
 
 type VisibilityChange = Pick<ProjectChange, "public" | "internal">;
 

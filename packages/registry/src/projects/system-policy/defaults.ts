@@ -1,11 +1,9 @@
 // Creates a project together with its copy of the default policies, in one transaction.
 
 import type { Store } from "@sampan/kv/txn";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { readSystemPolicy } from "../../base/settings/policies/policy.store.ts";
-import type { OnCreated } from "../../base/settings/projects/projects.store.ts";
-import { putFirstRules } from "../../content/immutability/immutable-tags.store.ts";
-import { writePolicy } from "../../delivery/retention/policies.ts";
+import { type OnCreated, readSystemPolicy, withSnapshot } from "../../base/index.ts";
+import { putFirstRules } from "../../content/index.ts";
+import { writePolicy } from "../../delivery/index.ts";
 import { createProject, type ProjectCreation } from "../lifecycle/project-creation.store.ts";
 
 /** The creation's own metadata overrides the defaults. */

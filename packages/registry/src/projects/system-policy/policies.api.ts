@@ -2,43 +2,49 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Snapshot } from "@sampan/kv/txn";
-import { viaRoute } from "../../access/api/audit-state.ts";
-import { commitFailed, failed } from "../../access/api/failure.ts";
-import type { ApiReply, ApiRequest, Context } from "../../access/api/route.ts";
-import { read, reply, route } from "../../access/api/route.ts";
-import { requestActor } from "../../access/api/system-job.ts";
-import { type ProjectName, parseProjectName } from "../../base/core/project-name.ts";
-import { checkCron } from "../../base/jobs/schedules.ts";
-import type {
-  ApiImmutableRule,
-  ApiProject,
-  ApiSystemPolicy,
-  SystemPolicyName,
-} from "../../base/schema/index.ts";
 import {
-  systemPolicyNames,
-  systemPolicySchema,
-  withStoredVersions,
-} from "../../base/schema/index.ts";
-import { initialPolicySettings, type PolicySetting } from "../../base/schema/project-settings.ts";
+  type ApiReply,
+  type ApiRequest,
+  type Context,
+  commitFailed,
+  failed,
+  read,
+  reply,
+  requestActor,
+  route,
+  viaRoute,
+} from "../../access/index.ts";
 import {
+  type ApiImmutableRule,
+  type ApiProject,
+  type ApiSystemPolicy,
   changeSystemPolicy,
+  checkCron,
+  findProject,
+  type ImmutableRule,
+  initialPolicySettings,
+  type PolicySetting,
+  type Project,
+  type ProjectName,
+  parseProjectName,
+  readMetadata,
   readMinimums,
   readSystemPolicy,
   type SystemPolicy,
-} from "../../base/settings/policies/policy.store.ts";
-import type { ImmutableRule } from "../../base/settings/policies/rules.core.ts";
-import { readMetadata } from "../../base/settings/projects/project-metadata.api.ts";
-import { findProject, type Project } from "../../base/settings/projects/projects.store.ts";
-import { selectorsOf } from "../../content/immutability/immutability.core.ts";
-import { apiRule as apiImmutableRule, ruleOf } from "../../content/immutability/immutable.api.ts";
+  type SystemPolicyName,
+  systemPolicyNames,
+  systemPolicySchema,
+  withStoredVersions,
+} from "../../base/index.ts";
 import {
+  apiRule as apiImmutableRule,
   findRuleProblem,
   hasSameSelectors,
   type RuleSelectors,
-} from "../../content/tags/rule-matches.ts";
-import { apiRule, hasOwnFields } from "../../delivery/retention/policy.core.ts";
-import { parseRules } from "../../delivery/retention/rules.api.ts";
+  ruleOf,
+  selectorsOf,
+} from "../../content/index.ts";
+import { apiRule, hasOwnFields, parseRules } from "../../delivery/index.ts";
 
 export const systemPolicyRoutes = systemPolicyNames.flatMap((name) => {
   const path = `/api/v2.0/system/policies/${name}` as const;

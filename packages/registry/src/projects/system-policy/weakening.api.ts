@@ -1,11 +1,14 @@
 // Refuses a change to a project's settings that goes below the minimums.
 
-import { failed } from "../../access/api/failure.ts";
-import { type ApiReply, type Context, read } from "../../access/api/route.ts";
-import { whyWeaker } from "../../base/settings/policies/minimums.ts";
-import { readMinimums } from "../../base/settings/policies/policy.store.ts";
-import { allowlistEnds, emptyAllowlist } from "../../base/settings/projects/allowlist.core.ts";
-import type { Project, ProjectChange } from "../../base/settings/projects/projects.store.ts";
+import { type ApiReply, type Context, failed, read } from "../../access/index.ts";
+import {
+  allowlistEnds,
+  emptyAllowlist,
+  type Project,
+  type ProjectChange,
+  readMinimums,
+  whyWeaker,
+} from "../../base/index.ts";
 
 /** `project` is null for one that is being created. */
 export async function denyWeakening(

@@ -2,7 +2,7 @@
 
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { loop } from "../../base/meta/loop.ts";
+import { loop } from "../../base/index.ts";
 import { expireTrash } from "./expiry.ts";
 
 const expireEveryMs = 5_000;

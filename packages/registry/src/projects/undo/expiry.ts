@@ -2,18 +2,25 @@
 
 import { type Env, skewMsMax } from "@sampan/env";
 import type { Entry, Key, Reader, Store } from "@sampan/kv/txn";
-import { readAge } from "../../base/meta/ages/ages.ts";
-import { keyAfter } from "../../base/meta/keys.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { findDeletedProject } from "../../base/settings/projects/deleted-projects.store.ts";
-import { findProjectById } from "../../base/settings/projects/projects.store.ts";
-import { isReadOnly } from "../../base/settings/system/configuration.store.ts";
-import { idPrefixAt } from "../../content/trash/entries/keys.store.ts";
-import { entryIn, listedEntries } from "../../content/trash/entries/records.store.ts";
-import { removeEntry } from "../../content/trash/entries/removal.store.ts";
-import { isInOrder, readEntryAge } from "../../content/trash/period/entry-age.ts";
-import { keptMsOf, readTrashPeriod } from "../../content/trash/period/period.store.ts";
-import { skipUnreadable } from "../../content/trash/space/purge-plan.ts";
+import {
+  findDeletedProject,
+  findProjectById,
+  isReadOnly,
+  keyAfter,
+  readAge,
+  withSnapshot,
+} from "../../base/index.ts";
+import {
+  entryIn,
+  idPrefixAt,
+  isInOrder,
+  keptMsOf,
+  listedEntries,
+  readEntryAge,
+  readTrashPeriod,
+  removeEntry,
+  skipUnreadable,
+} from "../../content/index.ts";
 import { expireDeletedProjects } from "./projects/deleted.store.ts";
 
 /** Returns the number of entries removed. It reads only the oldest entry of a project with none due. */

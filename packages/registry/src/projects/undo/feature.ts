@@ -2,11 +2,9 @@
 
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { Feature } from "../../access/api/feature.ts";
-import { withDeps } from "../../access/api/route.ts";
-import type { BlobStore } from "../../base/blobs/blobs.ts";
-import type { JobKind } from "../../base/jobs/job-kind.ts";
-import { createArtifactContent } from "../../content/artifacts/artifact-content.ts";
+import { type Feature, withDeps } from "../../access/index.ts";
+import type { BlobStore, JobKind } from "../../base/index.ts";
+import { createArtifactContent } from "../../content/index.ts";
 import { expiryLoop } from "./expiry.job.ts";
 import { type RestoreParameters, restoreJob } from "./plans/queue.ts";
 import { restoreJobRoutes } from "./plans/restores.api.ts";

@@ -4,26 +4,33 @@
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
 import { type Digest, digestHex } from "@sampan/oci/model";
-import { failed } from "../../access/api/failure.ts";
-import type { ApiReply, ApiRequest, Context } from "../../access/api/route.ts";
-import { projectIn, read, reply, route } from "../../access/api/route.ts";
-import { actorOf } from "../../access/auth/auth.ts";
 import {
+  type ApiReply,
+  type ApiRequest,
+  actorOf,
+  type Context,
+  failed,
+  projectIn,
+  read,
+  reply,
+  route,
+} from "../../access/index.ts";
+import {
+  isoTime,
   type TagRollback,
   type TagRollbackRequest,
   tagRollbackRequestSchema,
   tagRollbackSchema,
-} from "../../base/schema/index.ts";
-import { isoTime } from "../../base/schema/time.ts";
-import type { ArtifactContent } from "../../content/artifacts/artifact-content.store.ts";
-import { repositoryPath } from "../../content/artifacts/path-params.api.ts";
+} from "../../base/index.ts";
 import {
+  type ArtifactContent,
   type History,
   type HistoryParams,
   historyAt,
   historyParams,
+  repositoryPath,
   stateAtTime,
-} from "../../content/tag-history/history.api.ts";
+} from "../../content/index.ts";
 import { restoreArtifact } from "./restore/artifact.ts";
 import { describeFailure } from "./restore/failure.ts";
 import { mayDeleteIn } from "./restore/restore.api.ts";

@@ -3,13 +3,8 @@
 // copies make void.
 
 import type { Entry, Key } from "@sampan/kv/txn";
-import { sequencerLease } from "../../base/events/sequencer-lease.ts";
-import { featurePrefix } from "../../base/meta/keys.ts";
-import { readable } from "../../base/meta/record-bytes.ts";
-import { locationOwners } from "../../content/blobs/locations.ts";
-import { suspectRows } from "../../content/damage/suspects.store.ts";
-import { earlierLosses } from "../../content/pulls/tables.store.ts";
-import { uploadRecords } from "../../content/uploads/uploads.ts";
+import { featurePrefix, readable, sequencerLease } from "../../base/index.ts";
+import { earlierLosses, locationOwners, suspectRows, uploadRecords } from "../../content/index.ts";
 
 /**
  * The leases of jobs, replication and advisory updates are backed up: their expiry is what makes a

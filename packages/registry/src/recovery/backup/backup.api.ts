@@ -3,16 +3,27 @@
 import { Readable } from "node:stream";
 import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
 import { StoreError } from "@sampan/kv/txn";
-import { denyIfExpiring } from "../../access/api/delegation.ts";
-import { commitFailed, failed } from "../../access/api/failure.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../access/api/route.ts";
-import { reply, route } from "../../access/api/route.ts";
-import { actorOf } from "../../access/auth/auth.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { pathParams } from "../../base/schema/api.ts";
-import type { ApiBackupHold } from "../../base/schema/index.ts";
-import { backupHoldSchema, backupOriginHeader, backupsPath } from "../../base/schema/index.ts";
-import { holdLifeMs, holdsMax } from "../../content/gc/backup-holds.ts";
+import {
+  type ApiReply,
+  type ApiRequest,
+  actorOf,
+  type Context,
+  commitFailed,
+  denyIfExpiring,
+  failed,
+  type Route,
+  reply,
+  route,
+} from "../../access/index.ts";
+import {
+  type ApiBackupHold,
+  backupHoldSchema,
+  backupOriginHeader,
+  backupsPath,
+  pathParams,
+  withSnapshot,
+} from "../../base/index.ts";
+import { holdLifeMs, holdsMax } from "../../content/index.ts";
 import {
   createHold,
   deleteHold,

@@ -9,12 +9,14 @@ import {
   shellWord,
 } from "@sampan/env/health";
 import type { Reader, Snapshot } from "@sampan/kv/txn";
-import { projectOf } from "../../base/core/project-name.ts";
-import { masterKeysOf } from "../../base/meta/master-keys.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import type { ApiBackupSchedule } from "../../base/schema/index.ts";
-import { findProject } from "../../base/settings/projects/projects.store.ts";
-import { listRepositories } from "../../content/repositories/repositories.ts";
+import {
+  type ApiBackupSchedule,
+  findProject,
+  masterKeysOf,
+  projectOf,
+  withSnapshot,
+} from "../../base/index.ts";
+import { listRepositories } from "../../content/index.ts";
 import type { BackupDeps } from "./reading.ts";
 import { listBackupSchedules } from "./schedule.store.ts";
 import { readManualBackups } from "./status.store.ts";

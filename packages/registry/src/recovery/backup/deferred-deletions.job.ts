@@ -4,13 +4,18 @@
 
 import { type Env, errorMessage } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { type BlobLocation, type BlobStore, deletedTogetherMax } from "../../base/blobs/blobs.ts";
-import { overriding } from "../../base/blobs/overriding.ts";
-import { type Loop, loop } from "../../base/meta/loop.ts";
-import { isStoreFailure } from "../../base/meta/outcome.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { isReadOnly } from "../../base/settings/system/configuration.store.ts";
-import { listHolds } from "../../content/gc/backup-holds.ts";
+import {
+  type BlobLocation,
+  type BlobStore,
+  deletedTogetherMax,
+  isReadOnly,
+  isStoreFailure,
+  type Loop,
+  loop,
+  overriding,
+  withSnapshot,
+} from "../../base/index.ts";
+import { listHolds } from "../../content/index.ts";
 import {
   deferDeletions,
   deleteExpiredHolds,

@@ -9,13 +9,19 @@
 
 import { type Env, err, ok, type Result } from "@sampan/env";
 import type { Key, Reader, Store, Timestamp } from "@sampan/kv/txn";
-import type { BlobLocation } from "../../base/blobs/blobs.ts";
-import { checkBlobLocation } from "../../base/blobs/location.ts";
-import { createOutbox } from "../../base/events/outbox.ts";
-import { fields, text, u64 } from "../../base/meta/key-formats.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { millisecondsOf } from "../../base/meta/snapshot.ts";
-import { empty, table } from "../../base/meta/table.ts";
+import {
+  type BlobLocation,
+  type CommitFailure,
+  checkBlobLocation,
+  createOutbox,
+  empty,
+  fields,
+  millisecondsOf,
+  runTransaction,
+  table,
+  text,
+  u64,
+} from "../../base/index.ts";
 import {
   backupHolds,
   type Hold,
@@ -23,7 +29,7 @@ import {
   holdLifeMs,
   holdsMax,
   listHolds,
-} from "../../content/gc/backup-holds.ts";
+} from "../../content/index.ts";
 import { incarnationId, noteBackup } from "./origin.store.ts";
 
 export const holdRenewMs = 15_000;

@@ -3,11 +3,15 @@
 import { IoError } from "@sampan/env";
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import { computeDigest, digestHex } from "@sampan/oci/model";
-import { findBlobOwnership } from "../../base/meta/blob-ownership.ts";
-import { single } from "../../base/meta/key-formats.ts";
-import { millisecondsOf } from "../../base/meta/snapshot.ts";
-import { json, setting, table } from "../../base/meta/table.ts";
-import type { ApiBackupOrigin } from "../../base/schema/index.ts";
+import {
+  type ApiBackupOrigin,
+  findBlobOwnership,
+  json,
+  millisecondsOf,
+  setting,
+  single,
+  table,
+} from "../../base/index.ts";
 
 export interface Ids {
   /** It is backed up, so a restored registry can go on adding to the same destination. */

@@ -6,26 +6,35 @@ import { sleepUnlessAborted } from "@sampan/env/async";
 import { memoryBudget } from "@sampan/env/memory";
 import type { Entry, LongSnapshots, Reader, Store } from "@sampan/kv/txn";
 import { computeDigest, type Digest, digestAlgorithm, parseDigest } from "@sampan/oci/model";
-import { revalidateMs } from "../../access/auth/verification/credential-cache.ts";
-import { readMasterId } from "../../access/keys/rings.store.ts";
-import type { BlobLocation, BlobStore } from "../../base/blobs/blobs.ts";
-import { streamBlobBody } from "../../base/blobs/body-stream.ts";
-import { parseBlobLocation } from "../../base/blobs/location.ts";
-import { formatVersion } from "../../base/meta/format.ts";
-import { readReasonToWait, waitingText } from "../../base/meta/hold.ts";
-import { keyAfter, under } from "../../base/meta/keys.ts";
-import { masterKeysOf } from "../../base/meta/master-keys.ts";
-import { isStoreFailure } from "../../base/meta/outcome.ts";
-import { readable } from "../../base/meta/record-bytes.ts";
-import { millisecondsOf, withSnapshot } from "../../base/meta/snapshot.ts";
-import { hasRows } from "../../base/meta/table-scans.ts";
-import type { ApiBackupOrigin, ApiBackupSchedule } from "../../base/schema/index.ts";
-import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
-import { blobRecords } from "../../content/blobs/blob-records.ts";
-import { findStored } from "../../content/damage/stored.store.ts";
-import { findDenial, reportSuspect } from "../../content/damage/verification.ts";
-import { manifestContents } from "../../content/manifests/content-records.ts";
-import { referenceRows } from "../../content/references.ts";
+import { readMasterId, revalidateMs } from "../../access/index.ts";
+import {
+  type ApiBackupOrigin,
+  type ApiBackupSchedule,
+  type BlobLocation,
+  type BlobStore,
+  formatVersion,
+  hasRows,
+  isStoreFailure,
+  keyAfter,
+  masterKeysOf,
+  millisecondsOf,
+  parseBlobLocation,
+  readable,
+  readConfiguration,
+  readReasonToWait,
+  streamBlobBody,
+  under,
+  waitingText,
+  withSnapshot,
+} from "../../base/index.ts";
+import {
+  blobRecords,
+  findDenial,
+  findStored,
+  manifestContents,
+  referenceRows,
+  reportSuspect,
+} from "../../content/index.ts";
 import { hasPrefix, isBackedUp } from "./backed-up.store.ts";
 import { hasHold, holdRenewMs, lapsedMessage } from "./holds.store.ts";
 import { readIds } from "./origin.store.ts";

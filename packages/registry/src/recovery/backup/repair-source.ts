@@ -1,8 +1,7 @@
 // Offers the destination of the scheduled backups as a source for repairs.
 
-import { readable } from "../../base/meta/record-bytes.ts";
-import type { RepairSource } from "../../content/damage/repair-source.ts";
-import { manifestContents } from "../../content/manifests/content-records.ts";
+import { readable } from "../../base/index.ts";
+import { manifestContents, type RepairSource } from "../../content/index.ts";
 import type { BackupHost } from "./reading.ts";
 
 export function createBackupRepairSource(host: BackupHost | undefined): RepairSource {

@@ -2,13 +2,13 @@
 
 import type { Env } from "@sampan/env";
 import type { Digest } from "@sampan/oci/model";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { listDamaged } from "../../content/damage/stored.store.ts";
+import { withSnapshot } from "../../base/index.ts";
 import {
+  listDamaged,
   reportSuspect,
   type VerificationDeps,
   verifyStored,
-} from "../../content/damage/verification.ts";
+} from "../../content/index.ts";
 
 const pageRecords = 100;
 

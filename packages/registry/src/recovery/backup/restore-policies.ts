@@ -2,21 +2,24 @@
 
 import { IoError } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { deleteGrants } from "../../access/oidc/grants.store.ts";
-import { listExecutions, stopExecution } from "../../base/jobs/executions.ts";
-import { isFinal } from "../../base/jobs/jobs.core.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { changeConfiguration } from "../../base/settings/system/configuration.store.ts";
-import { savePolicy } from "../../delivery/preheat/policies.ts";
-import { listPolicies as listPreheatPolicies } from "../../delivery/preheat/records.store.ts";
-import { savePolicy as saveRetentionPolicy } from "../../delivery/retention/policies.ts";
-import { scanPolicies, vendorOf } from "../../delivery/retention/records.store.ts";
+import { deleteGrants } from "../../access/index.ts";
 import {
-  listPolicies as listWebhookPolicies,
-  savePolicy as saveWebhookPolicy,
-} from "../../delivery/webhooks/policies.store.ts";
-import { listPolicies as listReplicationPolicies } from "../../remote/replication/policies/policies.store.ts";
-import { updatePolicy } from "../../remote/replication/policies/policies.ts";
+  changeConfiguration,
+  isFinal,
+  listExecutions,
+  stopExecution,
+  withSnapshot,
+} from "../../base/index.ts";
+import {
+  listPreheatPolicies,
+  listWebhooks as listWebhookPolicies,
+  savePreheatPolicy,
+  saveRetentionPolicy,
+  saveWebhook as saveWebhookPolicy,
+  scanPolicies,
+  vendorOf,
+} from "../../delivery/index.ts";
+import { listPolicies as listReplicationPolicies, updatePolicy } from "../../remote/index.ts";
 
 /** Names; that of a project's policy is `PROJECT/NAME`. */
 export interface EnabledPolicies {
@@ -68,7 +71,11 @@ export async function disablePolicies(
     if (!saved.ok) throw notDisabled(policy.name, saved.error.code);
   }
   for (const policy of preheat) {
-    const saved = await savePolicy(store, { ...policy, fields: { ...policy, enabled: false } }, by);
+    const saved = await savePreheatPolicy(
+      store,
+      { ...policy, fields: { ...policy, enabled: false } },
+      by,
+    );
     // The policy of a deleted project never runs, and is removed after the start.
     if (!saved.ok && saved.error.code !== "not-found") {
       throw notDisabled(policy.name, saved.error.code);

@@ -9,18 +9,21 @@
 
 import { type Env, IoError, ok } from "@sampan/env";
 import type { Entry, Reader, Store, Transaction } from "@sampan/kv/txn";
-import { copyRecord } from "../../base/meta/copy.ts";
-import { epochRecord } from "../../base/meta/epoch.ts";
-import { formatRecord, restoringFormat } from "../../base/meta/format.ts";
-import { under } from "../../base/meta/keys.ts";
-import { type Attempt, runTransaction } from "../../base/meta/outcome.ts";
-import { readable } from "../../base/meta/record-bytes.ts";
-import { scanPages } from "../../base/meta/scan-pages.ts";
-import { oneSnapshot, withSnapshot } from "../../base/meta/snapshot.ts";
-import { json } from "../../base/meta/table.ts";
-import { blobRecords } from "../../content/blobs/blob-records.ts";
-import { putSuspect, suspectAt } from "../../content/damage/suspects.store.ts";
-import { restartTrashPeriods } from "../../content/trash/period/period.store.ts";
+import {
+  type Attempt,
+  copyRecord,
+  epochRecord,
+  formatRecord,
+  json,
+  oneSnapshot,
+  readable,
+  restoringFormat,
+  runTransaction,
+  scanPages,
+  under,
+  withSnapshot,
+} from "../../base/index.ts";
+import { blobRecords, putSuspect, restartTrashPeriods, suspectAt } from "../../content/index.ts";
 import { hasPrefix, isBackedUp } from "./backed-up.store.ts";
 import { restoredFrom } from "./origin.store.ts";
 

@@ -8,11 +8,13 @@ import { assert, type Env, errorCode, errorMessage, IoError } from "@sampan/env"
 import { forEachConcurrently } from "@sampan/env/async";
 import { type Store, transactionBytesMax, transactionKeysMax } from "@sampan/kv/txn";
 import { createDigester, type Digest, digestAlgorithm } from "@sampan/oci/model";
-import type { BlobStore } from "../../base/blobs/blobs.ts";
-import { streamBlobBody } from "../../base/blobs/body-stream.ts";
-import { checkBlobLocation } from "../../base/blobs/location.ts";
-import { formatRecord } from "../../base/meta/format.ts";
-import { currentTimestamp } from "../../base/meta/snapshot.ts";
+import {
+  type BlobStore,
+  checkBlobLocation,
+  currentTimestamp,
+  formatRecord,
+  streamBlobBody,
+} from "../../base/index.ts";
 import { isBackedUp } from "./backed-up.store.ts";
 import { putRestoredRecords, type RestoreMarker, saveRestoreProgress } from "./restore.store.ts";
 

@@ -2,13 +2,18 @@
 
 import { ok, type Result } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
-import type { EventBody } from "../../base/events/event.ts";
-import { createOutbox } from "../../base/events/outbox.ts";
-import { readReasonToWait, waitingText } from "../../base/meta/hold.ts";
-import { text } from "../../base/meta/key-formats.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { json, table } from "../../base/meta/table.ts";
+import {
+  type CommitFailure,
+  createOutbox,
+  type EventBody,
+  json,
+  readReasonToWait,
+  runTransaction,
+  table,
+  text,
+  waitingText,
+  withSnapshot,
+} from "../../base/index.ts";
 
 /** Times are in milliseconds since the epoch. */
 export interface BackupScheduleState {

@@ -6,9 +6,12 @@ import { isOnLocalDisk, SmallFiles } from "@sampan/backup/small-files";
 import type { BlobItem } from "@sampan/backup/source";
 import { IoError } from "@sampan/env";
 import { forEachConcurrently } from "@sampan/env/async";
-import type { BlobBody, BlobStore } from "../../base/blobs/blobs.ts";
-import { streamBlobBody } from "../../base/blobs/body-stream.ts";
-import { parseBlobLocation } from "../../base/blobs/location.ts";
+import {
+  type BlobBody,
+  type BlobStore,
+  parseBlobLocation,
+  streamBlobBody,
+} from "../../base/index.ts";
 
 /** A backup reads four batches at once. Files leave half of the thread pool to pulls. */
 const readsAtOnce = { files: 2, remote: 8 };

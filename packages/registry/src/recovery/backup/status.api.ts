@@ -1,16 +1,15 @@
 // The state of backups and the request for a scheduled one now, for the portal and `sampan backup`.
 
-import { commitFailed, failed } from "../../access/api/failure.ts";
-import { read, reply, route } from "../../access/api/route.ts";
-import { millisecondsOf } from "../../base/meta/snapshot.ts";
+import { commitFailed, failed, read, reply, route } from "../../access/index.ts";
 import {
   backupResultSchema,
   backupRunSchema,
   backupStatusSchema,
   backupsPath,
-} from "../../base/schema/index.ts";
-import { isoTime } from "../../base/schema/time.ts";
-import { listHolds } from "../../content/gc/backup-holds.ts";
+  isoTime,
+  millisecondsOf,
+} from "../../base/index.ts";
+import { listHolds } from "../../content/index.ts";
 import type { BackupDeps } from "./reading.ts";
 import { requestBackup, whyBackupsWait } from "./schedule.store.ts";
 import { readManualBackups, recordManualBackup } from "./status.store.ts";

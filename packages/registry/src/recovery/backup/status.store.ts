@@ -3,11 +3,16 @@
 import { isDeepStrictEqual } from "node:util";
 import { ok, type Result } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
-import { createOutbox } from "../../base/events/outbox.ts";
-import { single } from "../../base/meta/key-formats.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { json, table } from "../../base/meta/table.ts";
-import type { ApiBackupOutcome, ApiBackupStatus } from "../../base/schema/index.ts";
+import {
+  type ApiBackupOutcome,
+  type ApiBackupStatus,
+  type CommitFailure,
+  createOutbox,
+  json,
+  runTransaction,
+  single,
+  table,
+} from "../../base/index.ts";
 import { backupFailed } from "./schedule.store.ts";
 
 type Results = ApiBackupStatus["manual"];

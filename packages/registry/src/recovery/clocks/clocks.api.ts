@@ -2,11 +2,8 @@
 // one take it over from its next reading.
 
 import { earliestTimeMs, ok, timesAgree, trustedTime } from "@sampan/env";
-import { commitFailed, failed } from "../../access/api/failure.ts";
-import { reply, route } from "../../access/api/route.ts";
-import { actorOf } from "../../access/auth/identity.ts";
-import { runTransaction } from "../../base/meta/outcome.ts";
-import { isoTime } from "../../base/schema/time.ts";
+import { actorOf, commitFailed, failed, reply, route } from "../../access/index.ts";
+import { isoTime, runTransaction } from "../../base/index.ts";
 import { dropUnconfirmed } from "./clocks.store.ts";
 
 export const clocksRoutes = [

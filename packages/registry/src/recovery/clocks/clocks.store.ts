@@ -10,12 +10,8 @@ import {
   withoutUnconfirmed,
 } from "@sampan/env";
 import type { Reader, Transaction } from "@sampan/kv/txn";
-import { adminId } from "../../access/users/tables.store.ts";
-import { findUserById } from "../../access/users/users.store.ts";
-import { readEvents, readHead } from "../../base/events/log.ts";
-import { single } from "../../base/meta/key-formats.ts";
-import { ignoreUnreadable } from "../../base/meta/record-bytes.ts";
-import { json, table } from "../../base/meta/table.ts";
+import { adminId, findUserById } from "../../access/index.ts";
+import { ignoreUnreadable, json, readEvents, readHead, single, table } from "../../base/index.ts";
 
 /** Beyond this, the oldest readings are dropped. */
 const readingsMax = 64;

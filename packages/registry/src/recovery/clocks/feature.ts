@@ -2,7 +2,7 @@
 
 import type { Env } from "@sampan/env";
 import { bindChecks, clockLeap } from "@sampan/env/health";
-import type { Feature } from "../../access/api/feature.ts";
+import type { Feature } from "../../access/index.ts";
 import { clocksRoutes } from "./clocks.api.ts";
 
 export type { ReferenceClock } from "./reference.ts";

@@ -11,7 +11,7 @@ import {
   withCorrection,
 } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { withSnapshot } from "../../base/index.ts";
 import { commit } from "../target.store.ts";
 import {
   type ClocksRecord,

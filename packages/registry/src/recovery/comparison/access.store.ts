@@ -1,14 +1,16 @@
 // Closes a project again that lost commits had made private or internal, or had deleted. It never opens one.
 
 import type { Transaction } from "@sampan/kv/txn";
-import { createOutbox } from "../../base/events/outbox.ts";
-import { type Visibility, visibilities } from "../../base/schema/project-visibility.ts";
 import {
+  allowsAnonymous,
+  createOutbox,
   effectiveVisibility,
+  type ProjectRecord,
+  projectRecords,
   restrictProject,
-} from "../../base/settings/projects/projects.store.ts";
-import { type ProjectRecord, projectRecords } from "../../base/settings/projects/tables.store.ts";
-import { allowsAnonymous } from "../../base/settings/system/configuration.store.ts";
+  type Visibility,
+  visibilities,
+} from "../../base/index.ts";
 import { madeMs, objectOf, type StoredEntry } from "../journal/entries.core.ts";
 
 /**

@@ -2,11 +2,8 @@
 // store, and gives up nothing that a rebuild could bring back.
 
 import { ok } from "@sampan/env";
-import { commitFailed } from "../../access/api/failure.ts";
-import { reply, route } from "../../access/api/route.ts";
-import { actorOf } from "../../access/auth/identity.ts";
-import { epochsOf } from "../../base/meta/epoch.ts";
-import { runTransaction } from "../../base/meta/outcome.ts";
+import { actorOf, commitFailed, reply, route } from "../../access/index.ts";
+import { epochsOf, runTransaction } from "../../base/index.ts";
 import { resumePulls } from "./progress.store.ts";
 
 export const comparisonRoutes = [

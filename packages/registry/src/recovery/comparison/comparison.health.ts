@@ -2,9 +2,8 @@
 
 import type { HealthCheck } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
-import { epochsOf, readEpoch } from "../../base/meta/epoch.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { comparisons } from "../../content/journal/lost-purges.store.ts";
+import { epochsOf, readEpoch, withSnapshot } from "../../base/index.ts";
+import { comparisons } from "../../content/index.ts";
 import { awaitsCheck, refusesPulls } from "./progress.store.ts";
 
 const remedy =

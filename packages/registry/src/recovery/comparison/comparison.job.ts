@@ -3,11 +3,16 @@
 
 import type { Env } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
-import { readEpoch } from "../../base/meta/epoch.ts";
-import { type Loop, longRounds, loop, type Next } from "../../base/meta/loop.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
-import { comparisons, hasPurgesLeft } from "../../content/journal/lost-purges.store.ts";
+import {
+  type Loop,
+  longRounds,
+  loop,
+  type Next,
+  readConfiguration,
+  readEpoch,
+  withSnapshot,
+} from "../../base/index.ts";
+import { comparisons, hasPurgesLeft } from "../../content/index.ts";
 import type { OnRepeated } from "./deletions.ts";
 import { endHarmlessLoss } from "./harmless-loss.ts";
 import type { ComparisonDeps } from "./lost-rows.ts";

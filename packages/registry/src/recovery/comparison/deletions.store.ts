@@ -3,25 +3,22 @@
 
 import type { Key, Reader } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { listIds, scanRows } from "../../base/meta/table-scans.ts";
-import { projectRecords } from "../../base/settings/projects/tables.store.ts";
-import { repushes } from "../../content/gc/tables.ts";
-import type { Subject } from "../../content/journal/subjects.core.ts";
-import { labelRecords } from "../../content/labels/tables.store.ts";
-import { manifestOutlines } from "../../content/manifests/content-records.ts";
-import {
-  type ManifestOf,
-  manifestLinks,
-  tagRecords,
-} from "../../content/manifests/manifest-records.ts";
-import { lastArrivalMs } from "../../content/manifests/presence.ts";
+import { listIds, projectRecords, scanRows } from "../../base/index.ts";
 import {
   findRepository,
+  labelRecords,
+  lastArrivalMs,
+  type ManifestOf,
+  manifestLinks,
+  manifestOutlines,
+  manifestTags,
   repositoriesRange,
   repositoryRecords,
-} from "../../content/repositories/repositories.ts";
-import { manifestTags } from "../../content/tags/tag-times.ts";
-import type { TagName } from "../../content/tags/tag-versions.ts";
+  repushes,
+  type Subject,
+  type TagName,
+  tagRecords,
+} from "../../content/index.ts";
 import {
   type DeletionEntry,
   deletionOf,

@@ -3,18 +3,17 @@
 
 import { type Env, IoError, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { listIds } from "../../base/meta/table-scans.ts";
-import { deleteArtifact } from "../../content/artifacts/deletion/artifact-removal.store.ts";
-import { projectDeletions } from "../../content/gc/tables.ts";
-import { deleteLabel } from "../../content/labels/labels.store.ts";
-import { deleteTag } from "../../content/manifests/manifest-removal.ts";
-import { deleteRepository } from "../../content/repositories/repository-deletion.store.ts";
-import { finishDeletion, listDeletions } from "../../content/repositories/repository-removal.ts";
+import { listIds, withSnapshot } from "../../base/index.ts";
 import {
-  deleteProject,
-  finishProjectDeletion,
-} from "../../projects/lifecycle/project-removal.store.ts";
+  deleteArtifact,
+  deleteLabel,
+  deleteRepository,
+  deleteTag,
+  finishDeletion,
+  listDeletions,
+  projectDeletions,
+} from "../../content/index.ts";
+import { deleteProject, finishProjectDeletion } from "../../projects/index.ts";
 import { keyOf, scopesOf } from "../journal/entries.core.ts";
 import { entryAcrossBranches } from "../journal/precedence.core.ts";
 import type { ObjectRows } from "../journal/reader.ts";

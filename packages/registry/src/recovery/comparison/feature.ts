@@ -2,8 +2,8 @@
 
 import type { Env } from "@sampan/env";
 import { bindChecks } from "@sampan/env/health";
-import type { Feature } from "../../access/api/feature.ts";
-import { epochsOf } from "../../base/meta/epoch.ts";
+import type { Feature } from "../../access/index.ts";
+import { epochsOf } from "../../base/index.ts";
 import { comparisonRoutes } from "./comparison.api.ts";
 import { unlistedPurges } from "./comparison.health.ts";
 import { createComparison } from "./comparison.job.ts";

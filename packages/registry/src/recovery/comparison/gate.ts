@@ -9,11 +9,15 @@
 import type { Env } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { type Epochs, epochsOf, readEpoch } from "../../base/meta/epoch.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { hasRows } from "../../base/meta/table-scans.ts";
-import type { Hidden, PurgeGate, Shown } from "../../content/distribution/context.ts";
-import { comparisons, hasPurgesLeft, lostPurges } from "../../content/journal/lost-purges.store.ts";
+import { type Epochs, epochsOf, hasRows, readEpoch, withSnapshot } from "../../base/index.ts";
+import {
+  comparisons,
+  type Hidden,
+  hasPurgesLeft,
+  lostPurges,
+  type PurgeGate,
+  type Shown,
+} from "../../content/index.ts";
 import { keyOf } from "../journal/entries.core.ts";
 import { awaitsCheck, refusesPulls } from "./progress.store.ts";
 

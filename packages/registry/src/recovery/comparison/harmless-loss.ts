@@ -1,11 +1,8 @@
 // Ends a loss if the journal covers all lost commits, and the store has everything that it describes.
 
 import type { Env } from "@sampan/env";
-import { projectOf } from "../../base/core/project-name.ts";
-import type { Epoch } from "../../base/meta/epoch.ts";
-import { type Read, snapshotPerRead } from "../../base/meta/snapshot.ts";
-import type { Comparison, Cut } from "../../content/journal/lost-purges.store.ts";
-import type { Subject } from "../../content/journal/subjects.core.ts";
+import { type Epoch, projectOf, type Read, snapshotPerRead } from "../../base/index.ts";
+import type { Comparison, Cut, Subject } from "../../content/index.ts";
 import {
   nameOf,
   objectOf,

@@ -1,9 +1,8 @@
 // Reads the part of the journal that describes a later state than the store had at its cut.
 
 import type { Store } from "@sampan/kv/txn";
-import type { BlobStore } from "../../base/blobs/blobs.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import type { Cut } from "../../content/journal/lost-purges.store.ts";
+import { type BlobStore, withSnapshot } from "../../base/index.ts";
+import type { Cut } from "../../content/index.ts";
 import { keyOf } from "../journal/entries.core.ts";
 import { type Journal, type ObjectRows, openJournal } from "../journal/reader.ts";
 import { findState } from "../journal/state.store.ts";

@@ -2,15 +2,15 @@
 
 import { IoError } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
-import { readHead } from "../../base/events/log.ts";
-import { eventSkips, outboxRows } from "../../base/events/tables.ts";
-import { type Epoch, epochRecord, readEpoch } from "../../base/meta/epoch.ts";
 import {
-  type Comparison,
-  type Cut,
-  comparisons,
-  hasPurgesLeft,
-} from "../../content/journal/lost-purges.store.ts";
+  type Epoch,
+  epochRecord,
+  eventSkips,
+  outboxRows,
+  readEpoch,
+  readHead,
+} from "../../base/index.ts";
+import { type Comparison, type Cut, comparisons, hasPurgesLeft } from "../../content/index.ts";
 import { journalState } from "../journal/tables.store.ts";
 import { commit } from "../target.store.ts";
 import { comparisonLeases } from "./tables.store.ts";

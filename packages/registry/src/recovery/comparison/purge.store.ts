@@ -3,27 +3,33 @@
 
 import { IoError, type Result } from "@sampan/env";
 import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
-import { type ProjectIdentity, projectOf } from "../../base/core/project-name.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { deletedProjects } from "../../base/settings/projects/deleted-projects.store.ts";
-import { findProject } from "../../base/settings/projects/projects.store.ts";
-import { deleteArtifact } from "../../content/artifacts/deletion/artifact-removal.store.ts";
-import { markNow } from "../../content/gc/mark-phase.store.ts";
-import type { DeletionOrigin } from "../../content/gc/tables.ts";
-import { workQueue } from "../../content/gc/work-queue.ts";
-import { lostPurges } from "../../content/journal/lost-purges.store.ts";
-import { isChild, listParents } from "../../content/manifests/artifact-visibility.ts";
-import { findCopy, findOrigin } from "../../content/manifests/lazy-copies.ts";
 import {
+  deletedProjects,
+  findProject,
+  type ProjectIdentity,
+  projectOf,
+  withSnapshot,
+} from "../../base/index.ts";
+import {
+  auditPurge,
+  type DeletionOrigin,
+  deleteArtifact,
+  deleteManifestUnless,
   describedManifests,
+  findCopy,
+  findNewestEntry,
+  findOrigin,
+  isChild,
+  listParents,
+  lostPurges,
   type ManifestOf,
   type ManifestRecord,
-} from "../../content/manifests/manifest-records.ts";
-import { deleteManifestUnless } from "../../content/manifests/manifest-removal.ts";
-import { salvageManifest } from "../../content/manifests/salvage.ts";
-import { pathOf } from "../../content/trash/entries/keys.store.ts";
-import { auditPurge, purgeEntries } from "../../content/trash/entries/purge.store.ts";
-import { findNewestEntry } from "../../content/trash/entries/search.store.ts";
+  markNow,
+  pathOf,
+  purgeEntries,
+  salvageManifest,
+  workQueue,
+} from "../../content/index.ts";
 
 /** The actor of the deletions that repeat a lost purge. */
 export const lostPurgeActor = "LOST_PURGE";

@@ -1,8 +1,7 @@
 // Decides in which projects a lost purge is repeated. Several can have had one name, and each keeps its
 // own recycle bin.
 
-import type { Cut, LostPurge } from "../../content/journal/lost-purges.store.ts";
-import { lastArrivalMs, presenceOf } from "../../content/manifests/presence.ts";
+import { type Cut, type LostPurge, lastArrivalMs, presenceOf } from "../../content/index.ts";
 import type { DeletionEntry, StoredEntry } from "../journal/entries.core.ts";
 import type { Holder } from "./purge.store.ts";
 

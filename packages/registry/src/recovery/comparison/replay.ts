@@ -10,22 +10,27 @@
 
 import type { Env } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
-import { revalidateMs } from "../../access/auth/verification/credential-cache.ts";
-import type { OutboxEvent } from "../../base/events/event.ts";
-import { eventsAfter, loggedEvents, outboxRows } from "../../base/events/tables.ts";
-import { readable } from "../../base/meta/record-bytes.ts";
-import { scanPages } from "../../base/meta/scan-pages.ts";
-import { snapshotPerRead, withSnapshot } from "../../base/meta/snapshot.ts";
-import { hasRows } from "../../base/meta/table-scans.ts";
-import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
+import { revalidateMs } from "../../access/index.ts";
+import {
+  eventsAfter,
+  hasRows,
+  loggedEvents,
+  type OutboxEvent,
+  outboxRows,
+  readable,
+  readConfiguration,
+  scanPages,
+  snapshotPerRead,
+  withSnapshot,
+} from "../../base/index.ts";
 import {
   type Comparison,
   type Cut,
   comparisons,
   hasPurgesLeft,
   lostPurges,
-} from "../../content/journal/lost-purges.store.ts";
-import { spare } from "../../content/journal/pushes.store.ts";
+  spare,
+} from "../../content/index.ts";
 import { hasPurge, objectOf, type Row, type StoredEntry } from "../journal/entries.core.ts";
 import { installationOf } from "../journal/format.ts";
 import { type ObjectRows, openJournal } from "../journal/reader.ts";

@@ -1,8 +1,6 @@
 // The lease of the comparison of the metadata store with the journal.
 
-import { single } from "../../base/meta/key-formats.ts";
-import { timedLease } from "../../base/meta/leases.ts";
-import { json, table } from "../../base/meta/table.ts";
+import { json, single, table, timedLease } from "../../base/index.ts";
 
 export const comparisonLeases = table({
   prefix: ["epoch", 5],

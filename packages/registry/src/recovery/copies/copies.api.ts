@@ -1,8 +1,6 @@
 // The answer to a registry that looks for its original, and the administrator's decision about a copy.
 
-import { commitFailed } from "../../access/api/failure.ts";
-import { reply, route } from "../../access/api/route.ts";
-import { actorOf } from "../../access/auth/identity.ts";
+import { actorOf, commitFailed, reply, route } from "../../access/index.ts";
 import { challengePath } from "./challenge.core.ts";
 import { answerChallenge, connect } from "./copies.store.ts";
 

@@ -2,18 +2,22 @@
 
 import { type Env, errorMessage, IoError, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
-import { blobOwnership, findBlobOwnership } from "../../base/meta/blob-ownership.ts";
 import {
+  blobOwnership,
+  type CommitFailure,
   type Copy,
   copyRecord,
+  findBlobOwnership,
   isCertain,
+  isStoreFailure,
+  json,
   type KnownLocation,
   readVerdict,
-} from "../../base/meta/copy.ts";
-import { single } from "../../base/meta/key-formats.ts";
-import { type CommitFailure, isStoreFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { json, table } from "../../base/meta/table.ts";
+  runTransaction,
+  single,
+  table,
+  withSnapshot,
+} from "../../base/index.ts";
 import { renewIncarnation } from "../backup/origin.store.ts";
 import { proofOf } from "./challenge.core.ts";
 import { isAt, type StoreLocation } from "./location.core.ts";

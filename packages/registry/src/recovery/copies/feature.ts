@@ -1,6 +1,6 @@
 // Copies of an installation: the verdict, and the administrator's decision.
 
-import type { Feature } from "../../access/api/feature.ts";
+import type { Feature } from "../../access/index.ts";
 import { copiesRoutes } from "./copies.api.ts";
 
 export { searchForOriginal } from "./search.ts";

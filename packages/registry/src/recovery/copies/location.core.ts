@@ -1,6 +1,6 @@
 // Decides whether a store is where it was. A store anywhere else may be a copy.
 
-import type { KnownLocation } from "../../base/meta/copy.ts";
+import type { KnownLocation } from "../../base/index.ts";
 
 /** Where a starting process has found its store. Each part shows a kind of copy that the others miss. */
 export interface Location {

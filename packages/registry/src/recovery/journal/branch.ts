@@ -7,12 +7,16 @@
 import { type Env, IoError } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
 import { computeDigest, digestHex } from "@sampan/oci/model";
-import type { BlobStore } from "../../base/blobs/blobs.ts";
-import { cursors, findCursor, putCursor } from "../../base/events/cursors.ts";
-import { readHead } from "../../base/events/log.ts";
-import { readEpoch } from "../../base/meta/epoch.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { readBlobOwnership } from "../../content/damage/blob-ownership.store.ts";
+import {
+  type BlobStore,
+  cursors,
+  findCursor,
+  putCursor,
+  readEpoch,
+  readHead,
+  withSnapshot,
+} from "../../base/index.ts";
+import { readBlobOwnership } from "../../content/index.ts";
 import { commit } from "../target.store.ts";
 import type { Row, StoredEntry } from "./entries.core.ts";
 import {

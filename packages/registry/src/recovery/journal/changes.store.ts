@@ -2,19 +2,28 @@
 // current records, so handling an event twice or out of order does no harm.
 
 import type { Key, Reader } from "@sampan/kv/txn";
-import { projectOf } from "../../base/core/project-name.ts";
-import { findCursor } from "../../base/events/cursors.ts";
-import type { OutboxEvent } from "../../base/events/event.ts";
-import { readEntry, readHead } from "../../base/events/log.ts";
-import { loggedEvents, outboxRows } from "../../base/events/tables.ts";
-import { readable, unlessUnreadable } from "../../base/meta/record-bytes.ts";
-import { scanPages } from "../../base/meta/scan-pages.ts";
-import { oneSnapshot, type Read } from "../../base/meta/snapshot.ts";
-import { listPublicProjects } from "../../base/settings/projects/projects.store.ts";
-import { journalNotes, type Note } from "../../content/journal/notes.store.ts";
-import type { Subject } from "../../content/journal/subjects.core.ts";
-import { manifestOutlines } from "../../content/manifests/content-records.ts";
-import { referenceRows } from "../../content/references.ts";
+import {
+  findCursor,
+  listPublicProjects,
+  loggedEvents,
+  type OutboxEvent,
+  oneSnapshot,
+  outboxRows,
+  projectOf,
+  type Read,
+  readable,
+  readEntry,
+  readHead,
+  scanPages,
+  unlessUnreadable,
+} from "../../base/index.ts";
+import {
+  journalNotes,
+  manifestOutlines,
+  type Note,
+  referenceRows,
+  type Subject,
+} from "../../content/index.ts";
 import {
   hasHistory,
   keyOf,

@@ -1,10 +1,13 @@
 // What the journal records about each object. precedence.core.ts combines two rows of one object.
 
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import { type ProjectName, projectOf } from "../../base/core/project-name.ts";
-import type { AuditResourceType } from "../../base/schema/event.ts";
-import type { Visibility } from "../../base/schema/project-visibility.ts";
-import { type Ending, type Subject, subjectKey } from "../../content/journal/subjects.core.ts";
+import {
+  type AuditResourceType,
+  type ProjectName,
+  projectOf,
+  type Visibility,
+} from "../../base/index.ts";
+import { type Ending, type Subject, subjectKey } from "../../content/index.ts";
 
 /** The most projects of one name whose endings an entry keeps. */
 const endingsMax = 16;

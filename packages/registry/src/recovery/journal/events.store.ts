@@ -6,11 +6,8 @@ import {
   parseRepositoryName,
   type RepositoryName,
 } from "@sampan/oci/model";
-import type { ProjectIdentity } from "../../base/core/project-name.ts";
-import type { OutboxEvent } from "../../base/events/event.ts";
-import type { AuditResourceType } from "../../base/schema/event.ts";
-import type { Subject } from "../../content/journal/subjects.core.ts";
-import { copyChangeIn } from "../../content/manifests/copy-events.ts";
+import type { AuditResourceType, OutboxEvent, ProjectIdentity } from "../../base/index.ts";
+import { copyChangeIn, type Subject } from "../../content/index.ts";
 import type { DeletionEntry, History } from "./entries.core.ts";
 
 export interface Change {

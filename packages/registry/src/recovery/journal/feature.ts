@@ -2,8 +2,8 @@
 
 import type { Env } from "@sampan/env";
 import { bindChecks } from "@sampan/env/health";
-import type { Feature } from "../../access/api/feature.ts";
-import { createStallWatch } from "../../base/meta/health.ts";
+import type { Feature } from "../../access/index.ts";
+import { createStallWatch } from "../../base/index.ts";
 import type { JournalDeps } from "./branch.ts";
 import { journalBehind } from "./journal.health.ts";
 import { JournalWriter } from "./writer.job.ts";

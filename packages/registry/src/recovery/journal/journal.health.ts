@@ -1,8 +1,7 @@
 // Checks that a rebuild would bring back today's images.
 
 import type { HealthCheck } from "@sampan/env/health";
-import { type CheckDeps, type FindStalls, withoutSecrets } from "../../base/meta/health.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { type CheckDeps, type FindStalls, withoutSecrets, withSnapshot } from "../../base/index.ts";
 import { readProgress } from "./state.store.ts";
 
 interface Deps extends Pick<CheckDeps, "store"> {

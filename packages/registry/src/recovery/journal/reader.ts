@@ -1,6 +1,6 @@
 // Reads the state that the journal describes. It decodes one part of each run at a time.
 
-import type { SideFiles } from "../../base/blobs/side-files.ts";
+import type { SideFiles } from "../../base/index.ts";
 import { type JournalEntry, keyOf, type Row } from "./entries.core.ts";
 import {
   branchOf,

@@ -2,25 +2,36 @@
 
 import type { Key, Reader } from "@sampan/kv/txn";
 import { computeDigest, digestAlgorithm } from "@sampan/oci/model";
-import { ignoreUnreadable, readable } from "../../base/meta/record-bytes.ts";
-import { scanPages } from "../../base/meta/scan-pages.ts";
-import type { Read } from "../../base/meta/snapshot.ts";
-import type { Table } from "../../base/meta/table.ts";
-import { projectSetting } from "../../base/schema/project-settings.ts";
-import { findLocalName } from "../../base/settings/projects/local-names.store.ts";
-import { effectiveVisibility } from "../../base/settings/projects/projects.store.ts";
-import { projectRecords } from "../../base/settings/projects/tables.store.ts";
-import { allowsAnonymous } from "../../base/settings/system/configuration.store.ts";
-import { blobRecords } from "../../content/blobs/blob-records.ts";
-import { availableBlobs } from "../../content/blobs/optional-blobs.ts";
-import type { Subject } from "../../content/journal/subjects.core.ts";
-import { labelIdsOfMany, labelRecords } from "../../content/labels/tables.store.ts";
-import { manifestContents, manifestOutlines } from "../../content/manifests/content-records.ts";
-import { copyOrigins, originIn } from "../../content/manifests/lazy-copies.ts";
-import { manifestLinks, tagRecords } from "../../content/manifests/manifest-records.ts";
-import { lastArrivalMs } from "../../content/manifests/presence.ts";
-import { decodeRepository, repositoryRecords } from "../../content/repositories/repositories.ts";
-import { tagStateOf, tombstoneKey } from "../../content/tags/tag-versions.ts";
+import {
+  allowsAnonymous,
+  effectiveVisibility,
+  findLocalName,
+  ignoreUnreadable,
+  projectRecords,
+  projectSetting,
+  type Read,
+  readable,
+  scanPages,
+  type Table,
+} from "../../base/index.ts";
+import {
+  availableBlobs,
+  blobRecords,
+  copyOrigins,
+  decodeRepository,
+  labelIdsOfMany,
+  labelRecords,
+  lastArrivalMs,
+  manifestContents,
+  manifestLinks,
+  manifestOutlines,
+  originIn,
+  repositoryRecords,
+  type Subject,
+  tagRecords,
+  tagStateOf,
+  tombstoneKey,
+} from "../../content/index.ts";
 import type { ManifestEntry, StoredEntry } from "./entries.core.ts";
 
 /** A manifest's record has up to 256 KiB. */

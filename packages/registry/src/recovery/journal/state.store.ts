@@ -1,11 +1,8 @@
 // What the registries of one metadata store have written to the journal.
 
 import type { Reader } from "@sampan/kv/txn";
-import { findCursor } from "../../base/events/cursors.ts";
-import { readHead } from "../../base/events/log.ts";
-import { readEpoch } from "../../base/meta/epoch.ts";
-import { hasRows } from "../../base/meta/table-scans.ts";
-import { journalNotes } from "../../content/journal/notes.store.ts";
+import { findCursor, hasRows, readEpoch, readHead } from "../../base/index.ts";
+import { journalNotes } from "../../content/index.ts";
 import { type JournalState, needsFill, runsToMerge, withGap } from "./state.core.ts";
 import { journalState } from "./tables.store.ts";
 

@@ -1,7 +1,6 @@
 // What the metadata store has of the journal.
 
-import { single } from "../../base/meta/key-formats.ts";
-import { json, type Repair, table } from "../../base/meta/table.ts";
+import { json, type Repair, single, table } from "../../base/index.ts";
 import { type JournalState, withGap } from "./state.core.ts";
 
 /** Without it, a new branch begins. */

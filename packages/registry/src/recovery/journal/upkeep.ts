@@ -2,14 +2,22 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { IoError, trustedTime } from "@sampan/env";
-import { parseBlobLocation } from "../../base/blobs/location.ts";
-import { cutoffMs } from "../../base/meta/ages/ages.ts";
-import { readReasonToWait } from "../../base/meta/hold.ts";
-import { snapshotPerRead, withSnapshot } from "../../base/meta/snapshot.ts";
-import { hasRows } from "../../base/meta/table-scans.ts";
-import { locationOwners } from "../../content/blobs/locations.ts";
-import { comparisons, hasPurgesLeft } from "../../content/journal/lost-purges.store.ts";
-import { journalNotes, type Note, noteForJournal } from "../../content/journal/notes.store.ts";
+import {
+  cutoffMs,
+  hasRows,
+  parseBlobLocation,
+  readReasonToWait,
+  snapshotPerRead,
+  withSnapshot,
+} from "../../base/index.ts";
+import {
+  comparisons,
+  hasPurgesLeft,
+  journalNotes,
+  locationOwners,
+  type Note,
+  noteForJournal,
+} from "../../content/index.ts";
 import { commit } from "../target.store.ts";
 import {
   asRows,

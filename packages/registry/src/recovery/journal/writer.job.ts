@@ -3,10 +3,16 @@
 
 import { type Env, errorMessage } from "@sampan/env";
 import { waitAtMost } from "@sampan/env/async";
-import { findCursor, putCursor } from "../../base/events/cursors.ts";
-import { LeaseWatch } from "../../base/meta/leases.ts";
-import { type Loop, loop, type Next } from "../../base/meta/loop.ts";
-import { snapshotPerRead, withSnapshot } from "../../base/meta/snapshot.ts";
+import {
+  findCursor,
+  LeaseWatch,
+  type Loop,
+  loop,
+  type Next,
+  putCursor,
+  snapshotPerRead,
+  withSnapshot,
+} from "../../base/index.ts";
 import {
   asRows,
   type Branch,

@@ -7,7 +7,7 @@
 // Routine events raise the counter too. The counter file then ends with `since CHANGE_COUNT`.
 
 import type { Key, Reader, Timestamp, Transaction } from "@sampan/kv/txn";
-import type { SideFiles } from "../../base/blobs/side-files.ts";
+import type { SideFiles } from "../../base/index.ts";
 import { commitCounters, counterIn } from "./tables.store.ts";
 
 export interface CommitCounter {

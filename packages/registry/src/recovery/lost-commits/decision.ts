@@ -2,7 +2,7 @@
 
 import type { Env } from "@sampan/env";
 import type { Transaction } from "@sampan/kv/txn";
-import { type Epoch, epochRecord, type Loss, readEpoch } from "../../base/meta/epoch.ts";
+import { type Epoch, epochRecord, type Loss, readEpoch } from "../../base/index.ts";
 import { commit } from "../target.store.ts";
 import { readCounterFiles, restoreCounters } from "./commit-counters.ts";
 import type { Stores } from "./evidence.ts";

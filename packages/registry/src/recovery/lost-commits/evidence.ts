@@ -4,9 +4,7 @@ import { createHash } from "node:crypto";
 import type { Env } from "@sampan/env";
 import { waitAtMost } from "@sampan/env/async";
 import { type Store, StoreError } from "@sampan/kv/txn";
-import type { BlobStore } from "../../base/blobs/blobs.ts";
-import { isStoreFailure } from "../../base/meta/outcome.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { type BlobStore, isStoreFailure, withSnapshot } from "../../base/index.ts";
 import {
   type CommitCounter,
   type CommitRef,

@@ -2,8 +2,7 @@
 
 import type { Env } from "@sampan/env";
 import { bindChecks } from "@sampan/env/health";
-import type { Feature } from "../../access/api/feature.ts";
-import { withDeps } from "../../access/api/route.ts";
+import { type Feature, withDeps } from "../../access/index.ts";
 import type { Stores } from "./evidence.ts";
 import { lostCommitsRoutes } from "./lost-commits.api.ts";
 import { lostCommits } from "./lost-commits.health.ts";

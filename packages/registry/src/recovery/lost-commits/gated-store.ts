@@ -13,10 +13,8 @@ import {
   type Timestamp,
   type Transaction,
 } from "@sampan/kv/txn";
-import { outboxRows } from "../../base/events/tables.ts";
-import { readable } from "../../base/meta/record-bytes.ts";
-import { lastNumbers, sequences } from "../../base/meta/settings.ts";
-import { locationOwners } from "../../content/blobs/locations.ts";
+import { lastNumbers, outboxRows, readable, sequences } from "../../base/index.ts";
+import { locationOwners } from "../../content/index.ts";
 import { hasPrefix } from "../backup/backed-up.store.ts";
 import { fastCounters } from "../numbers/numbers.core.ts";
 import { isRoutine } from "./routine-events.ts";

@@ -1,12 +1,15 @@
 // Keeps the blobs that lost commits may have referenced.
 
 import type { Env } from "@sampan/env";
-import type { BlobLocation, BlobStore } from "../../base/blobs/blobs.ts";
-import { overriding } from "../../base/blobs/overriding.ts";
-import { readReasonToWait } from "../../base/meta/hold.ts";
-import { isStoreFailure } from "../../base/meta/outcome.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { mayBeUnwitnessed, predatesLoss } from "../../content/distribution/uploads/lost-records.ts";
+import {
+  type BlobLocation,
+  type BlobStore,
+  isStoreFailure,
+  overriding,
+  readReasonToWait,
+  withSnapshot,
+} from "../../base/index.ts";
+import { mayBeUnwitnessed, predatesLoss } from "../../content/index.ts";
 import type { Stores } from "./evidence.ts";
 import type { EpochWatch } from "./watch.ts";
 

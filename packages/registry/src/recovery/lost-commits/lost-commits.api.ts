@@ -1,7 +1,7 @@
 // The administrator's decision to give up what lost commits had stored.
 
 import type { Env } from "@sampan/env";
-import { reply, route } from "../../access/api/route.ts";
+import { reply, route } from "../../access/index.ts";
 import { settleLoss } from "./decision.ts";
 import type { Stores } from "./evidence.ts";
 

@@ -2,8 +2,7 @@
 
 import type { HealthCheck } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
-import { problemOf, readHold } from "../../base/meta/hold.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { problemOf, readHold, withSnapshot } from "../../base/index.ts";
 import { epochLimit } from "./watch-state.core.ts";
 
 const remedy =

@@ -1,7 +1,7 @@
 // The events that only report use or background work. Losing one changes no content and no rule, so it
 // needs no decision. A logout is not among them, because its loss revives the session.
 
-import type { OutboxEvent } from "../../base/events/event.ts";
+import type { OutboxEvent } from "../../base/index.ts";
 
 export function isRoutine(event: OutboxEvent): boolean {
   switch (event.type) {

@@ -1,7 +1,7 @@
 // The commit counters in the store, in decimal; see commit-counters.ts.
 
 import { IoError } from "@sampan/env";
-import { table } from "../../base/meta/table.ts";
+import { table } from "../../base/index.ts";
 
 /** Returns null unless the bytes begin with a counter. */
 export function counterIn(value: Uint8Array | null): number | null {

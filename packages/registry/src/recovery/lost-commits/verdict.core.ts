@@ -1,6 +1,6 @@
 // Decides what a process must record after it has compared the store with its evidence.
 
-import type { Epoch, Loss } from "../../base/core/epoch.ts";
+import type { Epoch, Loss } from "../../base/index.ts";
 
 export interface Position {
   /** The epoch that the process was in, with the timeline that it saw. Null at its start. */

@@ -1,7 +1,7 @@
 // What one process knows about the store's epoch. Only `step` changes it, and watch.ts performs the
 // actions. A check sends `compared`, and then the result of each action until none follows.
 
-import type { Epoch } from "../../base/core/epoch.ts";
+import type { Epoch } from "../../base/index.ts";
 import { needsNewEpoch, type Observation, type Position } from "./verdict.core.ts";
 
 /** Each tick repeats the check unless the phase is `open`, and only then are blobs deleted. */

@@ -5,12 +5,17 @@
 import { type Env, errorMessage, IoError } from "@sampan/env";
 import { waitAtMost } from "@sampan/env/async";
 import { type Reader, ServerChangedError } from "@sampan/kv/txn";
-import { type Epoch, type Epochs, epochRecord, readEpoch } from "../../base/meta/epoch.ts";
-import { isInstalled } from "../../base/meta/format.ts";
-import { loop } from "../../base/meta/loop.ts";
-import { LoopRunner } from "../../base/meta/loop-runner.ts";
-import { isStoreFailure } from "../../base/meta/outcome.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
+import {
+  type Epoch,
+  type Epochs,
+  epochRecord,
+  isInstalled,
+  isStoreFailure,
+  LoopRunner,
+  loop,
+  readEpoch,
+  withSnapshot,
+} from "../../base/index.ts";
 import { commit } from "../target.store.ts";
 import { findLostCounters, restoreCounters } from "./commit-counters.ts";
 import { Evidence, type Gathered, type Stores } from "./evidence.ts";

@@ -1,10 +1,15 @@
 // Reads and moves all counters whose numbers are seen outside the store.
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
-import { readHead } from "../../base/events/log.ts";
-import { skipEvents } from "../../base/events/tables.ts";
-import { readNextNumbers, takeNumbers } from "../../base/jobs/executions.ts";
-import { lastNumber, reserveNumber, sequences } from "../../base/meta/settings.ts";
+import {
+  lastNumber,
+  readHead,
+  readNextNumbers,
+  reserveNumber,
+  sequences,
+  skipEvents,
+  takeNumbers,
+} from "../../base/index.ts";
 import type { Numbers } from "./numbers.core.ts";
 
 /** Members and scanners take no numbers from their sequences. */

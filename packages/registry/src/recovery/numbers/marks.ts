@@ -2,7 +2,7 @@
 // a file and then deletes those that it has merged, so concurrent writers never lower a mark.
 
 import { type Env, IoError } from "@sampan/env";
-import type { SideFiles } from "../../base/blobs/side-files.ts";
+import type { SideFiles } from "../../base/index.ts";
 import { highestOf, type Numbers } from "./numbers.core.ts";
 
 const listingsMax = 5;

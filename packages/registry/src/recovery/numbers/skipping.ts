@@ -4,12 +4,15 @@
 import { type Env, errorMessage } from "@sampan/env";
 import { waitAtMost } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
-import type { BlobStore } from "../../base/blobs/blobs.ts";
-import { epochsOf } from "../../base/meta/epoch.ts";
-import { type Loop, loop } from "../../base/meta/loop.ts";
-import { isStoreFailure } from "../../base/meta/outcome.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { noteLostVersions } from "../../content/tags/tag-versions.ts";
+import {
+  type BlobStore,
+  epochsOf,
+  isStoreFailure,
+  type Loop,
+  loop,
+  withSnapshot,
+} from "../../base/index.ts";
+import { noteLostVersions } from "../../content/index.ts";
 import { raiseNumbers, readNumbers } from "./counters.ts";
 import { raiseMarks } from "./marks.ts";
 import { highestOf, type Numbers, needsMark, skip } from "./numbers.core.ts";

@@ -8,13 +8,8 @@ import {
   manifestBytesMax,
   parseManifest,
 } from "@sampan/oci/model";
-import type { BlobStore } from "../../base/blobs/blobs.ts";
-import { parseBlobLocation } from "../../base/blobs/location.ts";
-import { readBlobBody } from "../../base/blobs/whole-body.ts";
-import { projectOf } from "../../base/core/project-name.ts";
-import { blobRecords } from "../../content/blobs/blob-records.ts";
-import { type ManifestContent, outlineOf } from "../../content/manifests/content-records.ts";
-import { pushTagsMax } from "../../content/manifests/manifest-push.ts";
+import { type BlobStore, parseBlobLocation, projectOf, readBlobBody } from "../../base/index.ts";
+import { blobRecords, type ManifestContent, outlineOf, pushTagsMax } from "../../content/index.ts";
 import type { ManifestEntry, TagEntry } from "../journal/entries.core.ts";
 import type { Target } from "../target.store.ts";
 import type { BlobTable } from "./blob-table.ts";

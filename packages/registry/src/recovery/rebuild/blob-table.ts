@@ -3,11 +3,14 @@
 
 import { createHash } from "node:crypto";
 import type { Digest } from "@sampan/oci/model";
-import type { BlobLocation, BlobStore } from "../../base/blobs/blobs.ts";
-import { streamBlobBody } from "../../base/blobs/body-stream.ts";
-import { parseBlobLocation } from "../../base/blobs/location.ts";
-import type { Read } from "../../base/meta/snapshot.ts";
-import { findLocations } from "../../content/blobs/locations.ts";
+import {
+  type BlobLocation,
+  type BlobStore,
+  parseBlobLocation,
+  type Read,
+  streamBlobBody,
+} from "../../base/index.ts";
+import { findLocations } from "../../content/index.ts";
 import type { BlobEntry } from "../journal/entries.core.ts";
 
 const pageLines = 32;

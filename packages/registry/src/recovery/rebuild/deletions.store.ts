@@ -2,13 +2,17 @@
 // branch, and those that the store has committed but not yet written to the journal. The store's
 // newest changes of labels count in the same way.
 
-import { findCursor, lowestCursor } from "../../base/events/cursors.ts";
-import type { OutboxEvent } from "../../base/events/event.ts";
-import { readEntry } from "../../base/events/log.ts";
-import { eventsAfter, outboxRows } from "../../base/events/tables.ts";
-import { scanPages } from "../../base/meta/scan-pages.ts";
-import type { Read } from "../../base/meta/snapshot.ts";
-import type { Subject } from "../../content/journal/subjects.core.ts";
+import {
+  eventsAfter,
+  findCursor,
+  lowestCursor,
+  type OutboxEvent,
+  outboxRows,
+  type Read,
+  readEntry,
+  scanPages,
+} from "../../base/index.ts";
+import type { Subject } from "../../content/index.ts";
 import { lostPurgeActor } from "../comparison/purge.store.ts";
 import { isDeletedAfter, keyOf, type LabelEntry, scopesOf } from "../journal/entries.core.ts";
 import { changesIn } from "../journal/events.store.ts";

@@ -2,18 +2,16 @@
 // which the journal and the recycle bin refer to it.
 
 import type { Transaction } from "@sampan/kv/txn";
-import { createOutbox } from "../../base/events/outbox.ts";
-import { idSequences, takeId } from "../../base/meta/imported-ids.store.ts";
-import { reserveNumber } from "../../base/meta/settings.ts";
-import { findProject } from "../../base/settings/projects/projects.store.ts";
-import { mayHave, writeArtifactLabel } from "../../content/labels/artifact-labels.store.ts";
-import { findLabel } from "../../content/labels/labels.store.ts";
+import { createOutbox, findProject, idSequences, reserveNumber, takeId } from "../../base/index.ts";
 import {
   artifactLabelsMax,
+  findLabel,
   type LabelRecord,
   labelNames,
   labelRecords,
-} from "../../content/labels/tables.store.ts";
+  mayHave,
+  writeArtifactLabel,
+} from "../../content/index.ts";
 import type { LabelEntry, ManifestEntry } from "../journal/entries.core.ts";
 import type { Deletions } from "./deletions.store.ts";
 import { displacedInfix } from "./owners.core.ts";

@@ -3,24 +3,22 @@
 
 import type { Transaction } from "@sampan/kv/txn";
 import type { Digest, Manifest, RepositoryName } from "@sampan/oci/model";
-import type { BlobLocation } from "../../base/blobs/blobs.ts";
-import type { ProjectName } from "../../base/core/project-name.ts";
-import { readBatch } from "../../base/meta/batch.ts";
-import { live } from "../../base/meta/record-state.ts";
-import { putLink } from "../../content/blobs/blob-links.ts";
-import { blobRecords } from "../../content/blobs/blob-records.ts";
-import { locationOwners } from "../../content/blobs/locations.ts";
-import { labelIdsOfMany } from "../../content/labels/tables.store.ts";
+import { type BlobLocation, live, type ProjectName, readBatch } from "../../base/index.ts";
 import {
+  blobLinks,
+  blobRecords,
+  keysOfPush,
+  labelIdsOfMany,
+  locationOwners,
   type ManifestContent,
   manifestContents,
+  manifestLinks,
   type Outline,
-} from "../../content/manifests/content-records.ts";
-import { keysOfPush, putManifestIn } from "../../content/manifests/manifest-push.ts";
-import { manifestLinks } from "../../content/manifests/manifest-records.ts";
-import { blobLinks } from "../../content/references.ts";
-import { readTagState } from "../../content/tags/tag-versions.ts";
-import { uploadRecords } from "../../content/uploads/uploads.ts";
+  putLink,
+  putManifestIn,
+  readTagState,
+  uploadRecords,
+} from "../../content/index.ts";
 import type { ManifestEntry, TagEntry } from "../journal/entries.core.ts";
 import { type LabelOptions, rebuildAssignments } from "./labels.store.ts";
 import { rebuildActor } from "./projects.store.ts";

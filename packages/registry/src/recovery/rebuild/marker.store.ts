@@ -1,8 +1,7 @@
 // Marks a store that a rebuild is filling from nothing. No registry starts on it until that has finished.
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
-import { formatRecord } from "../../base/meta/format.ts";
-import { setting } from "../../base/meta/table.ts";
+import { formatRecord, setting } from "../../base/index.ts";
 
 export const rebuildMarker = setting<object>("rebuilding", {
   name: "the marker of an unfinished rebuild",

@@ -3,7 +3,7 @@
 // its images go to a new project, so that the members of the other cannot read them. A project
 // that the lost commits had deleted is not displaced: older metadata only seems to have it still.
 
-import type { ProjectName } from "../../base/core/project-name.ts";
+import type { ProjectName } from "../../base/index.ts";
 import {
   deletionOf,
   type JournalEntry,

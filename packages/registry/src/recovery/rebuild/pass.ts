@@ -2,8 +2,8 @@
 // second reader supplies them. One repository's tags and indexes are in memory at a time.
 
 import { type Digest, parseRepositoryName, type RepositoryName } from "@sampan/oci/model";
-import { type ProjectName, parseProjectName } from "../../base/core/project-name.ts";
-import { noteCount } from "../../content/quotas/tables.store.ts";
+import { type ProjectName, parseProjectName } from "../../base/index.ts";
+import { noteCount } from "../../content/index.ts";
 import {
   type DeletionEntry,
   deletionOf,

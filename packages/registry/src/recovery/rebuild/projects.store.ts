@@ -1,19 +1,25 @@
 // Adds the journal's projects and repositories. A project comes back private and without members.
 
 import type { Transaction } from "@sampan/kv/txn";
-import { type ProjectName, projectOf } from "../../base/core/project-name.ts";
-import { createOutbox } from "../../base/events/outbox.ts";
-import { live } from "../../base/meta/record-state.ts";
-import { setLocalName, sharedProject } from "../../base/settings/projects/local-names.store.ts";
-import { findProject, putIsPublic } from "../../base/settings/projects/projects.store.ts";
-import { projectRecords } from "../../base/settings/projects/tables.store.ts";
-import { admissionKeys, refusalIn } from "../../content/project-admission.ts";
 import {
+  createOutbox,
+  findProject,
+  live,
+  type ProjectName,
+  projectOf,
+  projectRecords,
+  putIsPublic,
+  setLocalName,
+  sharedProject,
+} from "../../base/index.ts";
+import {
+  admissionKeys,
   anyRepositories,
+  refusalIn,
   repositoriesRange,
   repositoryRecords,
-} from "../../content/repositories/repositories.ts";
-import { addProject, insertProject } from "../../projects/lifecycle/project-creation.store.ts";
+} from "../../content/index.ts";
+import { addProject, insertProject } from "../../projects/index.ts";
 import type { ProjectEntry, RepositoryEntry } from "../journal/entries.core.ts";
 
 export const rebuildActor = "sampan-rebuild";

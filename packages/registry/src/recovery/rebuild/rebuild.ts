@@ -9,10 +9,8 @@
 
 import { type Env, skewMsMax } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
-import type { BlobStore } from "../../base/blobs/blobs.ts";
-import { readEpoch } from "../../base/meta/epoch.ts";
-import { projectRecords } from "../../base/settings/projects/tables.store.ts";
-import { putLoss as putPullLoss } from "../../content/pulls/counters.store.ts";
+import { type BlobStore, projectRecords, readEpoch } from "../../base/index.ts";
+import { putLoss as putPullLoss } from "../../content/index.ts";
 import { finishBegunDeletions, type OnRepeated } from "../comparison/deletions.ts";
 import { replay } from "../comparison/replay.ts";
 import { keyOf, objectOf } from "../journal/entries.core.ts";

@@ -6,20 +6,23 @@ import { Semaphore } from "@sampan/env/async";
 import { memoryBudget } from "@sampan/env/memory";
 import type { ByteRange, Digest } from "@sampan/oci/model";
 import type { RemoteBlob } from "@sampan/oci/remote";
-import type { BlobUpload } from "../../base/blobs/blobs.ts";
-import { projectOf } from "../../base/core/project-name.ts";
-import { proxyCacheActor } from "../../base/events/actor.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { isReadOnly } from "../../base/settings/system/configuration.store.ts";
+import {
+  type BlobUpload,
+  isReadOnly,
+  projectOf,
+  proxyCacheActor,
+  withSnapshot,
+} from "../../base/index.ts";
 import {
   commitBlob,
+  createUpload,
+  deleteUpload,
   type FoundBlob,
   findBlob,
   listBlobRepositories,
   mountBlob,
-} from "../../content/blobs/blob-links.ts";
-import { readBlobRecord } from "../../content/damage/damage.store.ts";
-import { createUpload, deleteUpload } from "../../content/uploads/uploads.ts";
+  readBlobRecord,
+} from "../../content/index.ts";
 import { Spool } from "./spool.ts";
 import type { CacheDeps, CachedRepository, Fetched } from "./upstream.ts";
 import { limitOf, storageThrew, storeFailed } from "./upstream.ts";

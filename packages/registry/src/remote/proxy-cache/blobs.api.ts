@@ -15,12 +15,14 @@ import {
 } from "@sampan/oci/model";
 import {
   blobReply,
+  type Call,
   getBlob,
+  headerOf,
+  type Reply,
   rangesOf,
   type ServedBlob,
-} from "../../content/distribution/endpoints/blobs.ts";
-import { type Reply, tooBusyReply } from "../../content/distribution/reply.ts";
-import { type Call, headerOf } from "../../content/distribution/request.ts";
+  tooBusyReply,
+} from "../../content/index.ts";
 import type { BlobDownloads, BlobReader } from "./blob-downloads.ts";
 import { fetchFailureReply } from "./failure.api.ts";
 import { manifestTimeoutMs } from "./manifest-fills.ts";

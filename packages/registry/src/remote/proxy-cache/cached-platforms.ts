@@ -4,11 +4,8 @@
 import type { Reader } from "@sampan/kv/txn";
 import type { Descriptor, Manifest, Platform, RepositoryName, Tag } from "@sampan/oci/model";
 import { parseManifest } from "@sampan/oci/model";
-import type { BlobStore } from "../../base/blobs/blobs.ts";
-import { readBlobBody } from "../../base/blobs/whole-body.ts";
-import { locateBlobs } from "../../content/manifests/batch-lookups.ts";
-import { manifestLinks } from "../../content/manifests/manifest-records.ts";
-import { findManifest } from "../../content/manifests/manifests.ts";
+import { type BlobStore, readBlobBody } from "../../base/index.ts";
+import { findManifest, locateBlobs, manifestLinks } from "../../content/index.ts";
 
 export interface TagMove {
   readonly repository: RepositoryName;

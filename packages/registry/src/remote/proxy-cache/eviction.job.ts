@@ -9,34 +9,35 @@ import type { Env } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Store } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { proxyCacheActor } from "../../base/events/actor.ts";
-import { Ages } from "../../base/meta/ages/ages.ts";
-import { type Fail, type Loop, loop } from "../../base/meta/loop.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
 import {
+  Ages,
+  type Fail,
   findProjectById,
   findProjects,
+  isReadOnly,
+  type Loop,
+  loop,
   type Project,
-} from "../../base/settings/projects/projects.store.ts";
-import { isReadOnly, readConfiguration } from "../../base/settings/system/configuration.store.ts";
-import type { Candidate } from "../../content/artifacts/candidates/candidate.core.ts";
+  proxyCacheActor,
+  readConfiguration,
+  withSnapshot,
+} from "../../base/index.ts";
 import {
+  atLatest,
+  type Candidate,
   type CandidatePage,
+  countUsage,
+  deleteArtifact,
+  deletionBytes,
   hasChanged,
   listCandidates,
-} from "../../content/artifacts/candidates/candidates.store.ts";
-import { atLatest } from "../../content/artifacts/candidates/latest-times.ts";
-import { deleteArtifact } from "../../content/artifacts/deletion/artifact-removal.store.ts";
-import { deletionBytes } from "../../content/artifacts/deletion/deletion-size.store.ts";
-import type { Reclaimable } from "../../content/damage/reclaimable.ts";
-import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
-import { lockPulls } from "../../content/pulls/pull-times.store.ts";
-import { readQuota } from "../../content/quotas/quotas.store.ts";
-import { countUsage } from "../../content/quotas/usage-count.store.ts";
-import {
   listRepositoryNames,
+  lockPulls,
+  type ManifestOf,
+  type Reclaimable,
   type RepositoryCursor,
-} from "../../content/repositories/repositories.ts";
+  readQuota,
+} from "../../content/index.ts";
 import { findOversized, storedBytes } from "./oversized.store.ts";
 import { keepsDeleted, limitOf } from "./upstream.ts";
 import { listProxyProjects } from "./upstream-links.store.ts";

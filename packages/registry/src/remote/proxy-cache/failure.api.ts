@@ -1,13 +1,13 @@
 // Turns a failed fetch into a /v2/ response. The upstream's own text is not passed on, because it may
 // describe a network or an account that the client must not see.
 
-import type { Reply } from "../../content/distribution/reply.ts";
 import {
   failureReply,
   quotaExceededReply,
+  type Reply,
   tooBusyReply,
   tryAgainReply,
-} from "../../content/distribution/reply.ts";
+} from "../../content/index.ts";
 import type { FetchFailure } from "./upstream.ts";
 
 const retryAfterMsDefault = 10_000;

@@ -1,15 +1,15 @@
 // Proxy cache projects, which fetch what they lack from an upstream registry.
 
 import type { Env } from "@sampan/env";
-import { type Loop, loop, type Next } from "../../base/meta/loop.ts";
-import type { ContentFeature } from "../../content/content-feature.ts";
-import type { ListReclaimable } from "../../content/damage/reclaimable.ts";
-import type { FindMissHandler } from "../../content/distribution/context.ts";
-import { refuseChanges } from "../../content/distribution/miss-handler.ts";
+import { type Loop, loop, type Next } from "../../base/index.ts";
 import {
+  type ContentFeature,
   createProjectCache,
+  type FindMissHandler,
+  type ListReclaimable,
   type ProjectCacheDeps,
-} from "../../content/distribution/project-cache.ts";
+  refuseChanges,
+} from "../../content/index.ts";
 import { createConnect } from "../registries/connection.ts";
 import { createEviction, type EvictionDeps } from "./eviction.job.ts";
 import type { IdentityOptions } from "./identity.ts";

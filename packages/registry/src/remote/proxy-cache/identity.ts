@@ -5,10 +5,8 @@ import { createHash } from "node:crypto";
 import type { Clock } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import { formatCacheIdentity, summarizeSilences } from "@sampan/oci/model";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import type { Project } from "../../base/settings/projects/projects.store.ts";
-import { listKnownCaches } from "../../content/pulls/caches.store.ts";
-import { isSilent } from "../../content/pulls/known-cache.core.ts";
+import { type Project, withSnapshot } from "../../base/index.ts";
+import { isSilent, listKnownCaches } from "../../content/index.ts";
 
 export interface IdentityOptions {
   readonly instance?: string;

@@ -2,20 +2,24 @@
 // ones. If the upstream does not answer, the stored entries are served.
 
 import { mediaTypes, parseDigest } from "@sampan/oci/model";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import type { DistributionContext } from "../../content/distribution/context.ts";
+import { withSnapshot } from "../../base/index.ts";
 import {
+  type Call,
+  type DistributionContext,
   getReferrers,
+  getTags,
   indexOf,
+  jsonReply,
+  listReferrers,
+  listTags,
+  nextLink,
+  pageEntriesMax,
   pageReferrersMax,
-} from "../../content/distribution/endpoints/referrers.ts";
-import { getTags } from "../../content/distribution/endpoints/tags.ts";
-import { nextLink } from "../../content/distribution/links.ts";
-import { pageEntriesMax, parsePage } from "../../content/distribution/pages.ts";
-import { jsonReply, type Reply } from "../../content/distribution/reply.ts";
-import { type Call, queryOf } from "../../content/distribution/request.ts";
-import { listReferrers, type Referrer } from "../../content/manifests/referrers.ts";
-import { listTags } from "../../content/tags/tags.ts";
+  parsePage,
+  queryOf,
+  type Referrer,
+  type Reply,
+} from "../../content/index.ts";
 import { fetchFailureReply } from "./failure.api.ts";
 import type { CachedRepository, Tasks } from "./upstream.ts";
 

@@ -10,16 +10,15 @@ import type { Store } from "@sampan/kv/txn";
 import type { Descriptor, Digest, Manifest, Reference, Tag } from "@sampan/oci/model";
 import { formatReference, parseManifest, requiredBlobs } from "@sampan/oci/model";
 import type { RemoteManifest } from "@sampan/oci/remote";
-import type { BlobStore } from "../../base/blobs/blobs.ts";
-import { proxyCacheActor } from "../../base/events/actor.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { isReadOnly } from "../../base/settings/system/configuration.store.ts";
-import { locateBlob } from "../../content/blobs/blob-links.ts";
-import type { ManifestContent } from "../../content/manifests/content-records.ts";
-import { putManifest } from "../../content/manifests/manifest-push.ts";
-import { manifestInlineBytesMax } from "../../content/manifests/manifests.ts";
-import { unlimitedBytes } from "../../content/quotas/quota.core.ts";
-import { readQuotas } from "../../content/quotas/quotas.store.ts";
+import { type BlobStore, isReadOnly, proxyCacheActor, withSnapshot } from "../../base/index.ts";
+import {
+  locateBlob,
+  type ManifestContent,
+  manifestInlineBytesMax,
+  putManifest,
+  readQuotas,
+  unlimitedBytes,
+} from "../../content/index.ts";
 import type { BlobDownloads } from "./blob-downloads.ts";
 import { neededChildren } from "./cached-platforms.ts";
 import type { CacheDeps, CachedRepository, Fetched } from "./upstream.ts";

@@ -13,22 +13,26 @@ import {
   type Reference,
   uncountedHeader,
 } from "@sampan/oci/model";
-import { scannedRepositoryOf } from "../../access/auth/identity.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { replaceContent } from "../../content/damage/replacement.ts";
-import { findStored } from "../../content/damage/stored.store.ts";
-import type { DistributionContext, RepositoryRoute } from "../../content/distribution/context.ts";
+import { scannedRepositoryOf } from "../../access/index.ts";
+import { withSnapshot } from "../../base/index.ts";
 import {
+  type Call,
   cacheOf,
+  type DistributionContext,
+  findStored,
+  headerOf,
+  isProbe,
   manifestReply,
+  type PullCheck,
   pulledAgoMs,
   pullerOf,
-} from "../../content/distribution/endpoints/manifests.ts";
-import { withProbeMiss } from "../../content/distribution/miss-handler.ts";
-import type { PullCheck } from "../../content/distribution/pull-check.ts";
-import { type Reply, tryAgainReply } from "../../content/distribution/reply.ts";
-import { type Call, headerOf, isProbe } from "../../content/distribution/request.ts";
-import { lacksScan } from "../../security/vulnerability-policy/pull-check.ts";
+  type Reply,
+  type RepositoryRoute,
+  replaceContent,
+  tryAgainReply,
+  withProbeMiss,
+} from "../../content/index.ts";
+import { lacksScan } from "../../security/index.ts";
 import type { BlobDownloads } from "./blob-downloads.ts";
 import { fetchFailureReply } from "./failure.api.ts";
 import { createManifestFills, type Fill, manifestTimeoutMs } from "./manifest-fills.ts";

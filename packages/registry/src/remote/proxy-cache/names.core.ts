@@ -1,7 +1,7 @@
 // Maps a requested repository of a proxy cache project to its upstream name and its stored name.
 
 import { parseRepositoryName, type RepositoryName } from "@sampan/oci/model";
-import { parseMirrorHost } from "../../base/settings/values/hosts.core.ts";
+import { parseMirrorHost } from "../../base/index.ts";
 import { addressOf, type RegistryType } from "../registries/registry-type.core.ts";
 
 export interface ProxyNames {

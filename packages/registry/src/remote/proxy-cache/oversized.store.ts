@@ -2,9 +2,13 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import { addBlobSizes, readEach } from "../../content/artifacts/candidates/freed-bytes.store.ts";
-import { manifestOutlines } from "../../content/manifests/content-records.ts";
-import { describedManifests, type ManifestOf } from "../../content/manifests/manifest-records.ts";
+import {
+  addBlobSizes,
+  describedManifests,
+  type ManifestOf,
+  manifestOutlines,
+  readEach,
+} from "../../content/index.ts";
 
 /** Returns the size of the artifacts with their cached platforms. A shared layer counts once. */
 export async function storedBytes(reader: Reader, roots: readonly ManifestOf[]): Promise<number> {

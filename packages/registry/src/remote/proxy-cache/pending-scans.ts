@@ -5,12 +5,9 @@ import { type Env, ok } from "@sampan/env";
 import { SingleFlight } from "@sampan/env/async";
 import type { Snapshot } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { createManifestKinds } from "../../content/manifests/manifest-kinds.ts";
-import { statManifest } from "../../content/manifests/manifests.ts";
-import { recentStates } from "../../content/tag-history/past-states.store.ts";
-import { isUnfinished, readImageRecords } from "../../security/scanning/scans/scan-status.ts";
-import { runnableImagesOf } from "../../security/vulnerability-policy/pull-check.ts";
+import { withSnapshot } from "../../base/index.ts";
+import { createManifestKinds, recentStates, statManifest } from "../../content/index.ts";
+import { isUnfinished, readImageRecords, runnableImagesOf } from "../../security/index.ts";
 import { keyOf } from "./manifest-fills.ts";
 import type { CacheDeps, CachedRepository } from "./upstream.ts";
 

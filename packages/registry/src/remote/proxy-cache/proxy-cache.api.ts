@@ -2,18 +2,24 @@
 
 import type { Env } from "@sampan/env";
 import type { PullReportStore, UnsentPull } from "@sampan/oci/remote";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { projectSetting } from "../../base/schema/project-settings.ts";
-import type { Project } from "../../base/settings/projects/projects.store.ts";
-import { parseRepositoryFilter } from "../../base/settings/projects/repository-filter.ts";
-import type { MissHandler } from "../../content/distribution/context.ts";
-import { getBlob } from "../../content/distribution/endpoints/blobs.ts";
-import { getManifest, headManifest } from "../../content/distribution/endpoints/manifests.ts";
-import { getReferrers } from "../../content/distribution/endpoints/referrers.ts";
-import { getTags } from "../../content/distribution/endpoints/tags.ts";
-import { afterDeletion } from "../../content/distribution/miss-handler.ts";
-import type { PullCheck } from "../../content/distribution/pull-check.ts";
-import { failureReply, type Reply } from "../../content/distribution/reply.ts";
+import {
+  type Project,
+  parseRepositoryFilter,
+  projectSetting,
+  withSnapshot,
+} from "../../base/index.ts";
+import {
+  afterDeletion,
+  failureReply,
+  getBlob,
+  getManifest,
+  getReferrers,
+  getTags,
+  headManifest,
+  type MissHandler,
+  type PullCheck,
+  type Reply,
+} from "../../content/index.ts";
 import { findRemoteRegistry } from "../registries/remote-registries.store.ts";
 import { createBlobDownloads } from "./blob-downloads.ts";
 import { serveBlob } from "./blobs.api.ts";

@@ -5,14 +5,14 @@ import { type Env, ok } from "@sampan/env";
 import { SingleFlight } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Digest, Reference } from "@sampan/oci/model";
-import { proxyCacheActor } from "../../base/events/actor.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { isReadOnly } from "../../base/settings/system/configuration.store.ts";
-import { signatureTag } from "../../content/artifacts/accessories/accessories.store.ts";
-import { listParents } from "../../content/manifests/artifact-visibility.ts";
-import { deleteManifest } from "../../content/manifests/manifest-removal.ts";
-import { statManifest } from "../../content/manifests/manifests.ts";
-import { listReferrers } from "../../content/manifests/referrers.ts";
+import { isReadOnly, proxyCacheActor, withSnapshot } from "../../base/index.ts";
+import {
+  deleteManifest,
+  listParents,
+  listReferrers,
+  signatureTag,
+  statManifest,
+} from "../../content/index.ts";
 import { keyOf, manifestTimeoutMs } from "./manifest-fills.ts";
 import type { Revalidation } from "./revalidation.ts";
 import { type CacheDeps, type CachedRepository, keepsDeleted } from "./upstream.ts";

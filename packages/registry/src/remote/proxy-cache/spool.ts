@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { type Env, IoError } from "@sampan/env";
 import type { MemoryBudget } from "@sampan/env/memory";
 import type { ByteRange } from "@sampan/oci/model";
-import type { BlobStore, BlobUpload } from "../../base/blobs/blobs.ts";
+import type { BlobStore, BlobUpload } from "../../base/index.ts";
 
 const usualReadBytes = 256 * 1024;
 /** The download pauses while this much waits to be written. */

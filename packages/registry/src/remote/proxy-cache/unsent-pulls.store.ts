@@ -5,11 +5,15 @@ import { ok } from "@sampan/env";
 import { Mutex } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
 import type { PullReportStore, UnsentPull } from "@sampan/oci/remote";
-import { fields, text } from "../../base/meta/key-formats.ts";
-import { runTransaction } from "../../base/meta/outcome.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { json, table } from "../../base/meta/table.ts";
-import { scanRows } from "../../base/meta/table-scans.ts";
+import {
+  fields,
+  json,
+  runTransaction,
+  scanRows,
+  table,
+  text,
+  withSnapshot,
+} from "../../base/index.ts";
 
 export interface UnsentPulls extends PullReportStore {
   /** Takes over stored pulls: a later `save` deletes those that it lacks. */

@@ -1,10 +1,7 @@
 // Records which projects cache a remote registry, so that a registry in use cannot be deleted.
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
-import type { ProjectName } from "../../base/core/project-name.ts";
-import { fields, project, u32 } from "../../base/meta/key-formats.ts";
-import { empty, table } from "../../base/meta/table.ts";
-import { listIds } from "../../base/meta/table-scans.ts";
+import { empty, fields, listIds, type ProjectName, project, table, u32 } from "../../base/index.ts";
 import { holdRemoteRegistry } from "../registries/remote-registries.store.ts";
 
 export const upstreamLinks = table({

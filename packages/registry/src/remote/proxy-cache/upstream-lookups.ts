@@ -2,10 +2,8 @@
 
 import { type Env, IoError } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { ProjectName } from "../../base/core/project-name.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { findProject } from "../../base/settings/projects/projects.store.ts";
-import type { RepairSource } from "../../content/damage/repair-source.ts";
+import { findProject, type ProjectName, withSnapshot } from "../../base/index.ts";
+import type { RepairSource } from "../../content/index.ts";
 import type { Connect } from "../registries/connection.ts";
 import { findRemoteRegistry } from "../registries/remote-registries.store.ts";
 import { remoteCandidate } from "../registries/repair-candidate.ts";

@@ -4,10 +4,8 @@ import { AssertionError, type Env, err, errorCode, errorMessage, type Result } f
 import type { Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import type { RemoteFailure, RemoteRepository } from "@sampan/oci/remote";
-import type { BlobStore } from "../../base/blobs/blobs.ts";
-import { projectSetting } from "../../base/schema/project-settings.ts";
-import type { Project } from "../../base/settings/projects/projects.store.ts";
-import type { QuotaExcess } from "../../content/quotas/quota.core.ts";
+import { type BlobStore, type Project, projectSetting } from "../../base/index.ts";
+import type { QuotaExcess } from "../../content/index.ts";
 
 export interface CachedRepository {
   readonly project: Project;

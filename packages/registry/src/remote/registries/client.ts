@@ -22,7 +22,7 @@ import {
   validNames,
   withAnnouncedWaits,
 } from "@sampan/oci/remote";
-import type { ApiPullTimes } from "../../base/schema/index.ts";
+import type { ApiPullTimes } from "../../base/index.ts";
 import { type ArtifactListOptions, type ListedArtifact, listArtifacts } from "./artifact-list.ts";
 import { parseNameFilter } from "./name-filter.core.ts";
 import { createArtifactoryProvider } from "./providers/artifactory.ts";

@@ -4,7 +4,7 @@
 import { type Env, err, ok, type Result } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Store } from "@sampan/kv/txn";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { withSnapshot } from "../../base/index.ts";
 import {
   type ClientOptions,
   openClient,

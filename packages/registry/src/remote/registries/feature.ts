@@ -3,8 +3,7 @@
 import type { Env } from "@sampan/env";
 import { bindChecks } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
-import type { Feature } from "../../access/api/feature.ts";
-import { withDeps } from "../../access/api/route.ts";
+import { type Feature, withDeps } from "../../access/index.ts";
 import { createRemoteHealth } from "./health.job.ts";
 import { registryRoutes } from "./registries.api.ts";
 import { upstreamUnreachable } from "./registries.health.ts";

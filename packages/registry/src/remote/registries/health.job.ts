@@ -4,8 +4,7 @@
 import type { Env } from "@sampan/env";
 import { forEachConcurrently } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
-import { type Loop, loop } from "../../base/meta/loop.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { type Loop, loop, withSnapshot } from "../../base/index.ts";
 import { pingRemote } from "./ping.ts";
 import { loginBackoffOf } from "./refused-logins.ts";
 import {

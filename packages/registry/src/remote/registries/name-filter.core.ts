@@ -1,8 +1,13 @@
 // Works out what must be listed to find the repositories that match a name pattern.
 
 import type { Result } from "@sampan/env";
-import { matchesPattern, parsePattern } from "../../base/core/doublestar.ts";
-import { literalStart, markOf, parseSelector } from "../../base/core/selector.ts";
+import {
+  literalStart,
+  markOf,
+  matchesPattern,
+  parsePattern,
+  parseSelector,
+} from "../../base/index.ts";
 
 export interface NameFilter {
   /** The alternatives without wildcards. */

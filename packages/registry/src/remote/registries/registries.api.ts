@@ -7,34 +7,42 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { XStatic } from "typebox/schema";
-import { viaRoute } from "../../access/api/audit-state.ts";
-import { commitFailed, failed } from "../../access/api/failure.ts";
 import {
+  type ApiReply,
+  type Audit,
+  type Context,
+  changeBy,
+  commitFailed,
   comparatorOf,
   containsIgnoringCase,
   type Filtered,
+  failed,
   matches,
+  pagedReply,
+  pageOf,
+  pageQuery,
   parseFilter,
-} from "../../access/api/filter.ts";
-import { pagedReply, pageOf, pageQuery } from "../../access/api/paging.ts";
-import type { ApiReply, Audit, Context } from "../../access/api/route.ts";
-import { changeBy, read, reply, route } from "../../access/api/route.ts";
-import { withWarnings } from "../../access/api/unapplied.ts";
-import type { CommitFailure } from "../../base/meta/outcome.ts";
-import { pathParams } from "../../base/schema/api.ts";
+  read,
+  reply,
+  route,
+  viaRoute,
+  withWarnings,
+} from "../../access/index.ts";
 import {
   type ApiRegistry,
   type ApiRegistryChange,
   arrayOf,
+  type CommitFailure,
+  isoTime,
+  pathParams,
   registryChangeSchema,
   registryInfoSchema,
   registryPingSchema,
   registryProvidersSchema,
   registryRequestSchema,
   registrySchema,
-} from "../../base/schema/index.ts";
-import { isoTime } from "../../base/schema/time.ts";
-import { listLabels } from "../../content/labels/labels.store.ts";
+} from "../../base/index.ts";
+import { listLabels } from "../../content/index.ts";
 import { pingRemote } from "./ping.ts";
 import { loginBackoffOf } from "./refused-logins.ts";
 import {

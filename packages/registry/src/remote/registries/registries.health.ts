@@ -1,8 +1,7 @@
 // Reports the remote registries that are in use and failed their periodic ping.
 
 import { findingsPerCheckMax, type HealthCheck, type Problem, shellWord } from "@sampan/env/health";
-import { type CheckDeps, probe } from "../../base/meta/health.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { type CheckDeps, probe, withSnapshot } from "../../base/index.ts";
 import { findProxyProjectUse } from "../proxy-cache/upstream-links.store.ts";
 import { listPolicies } from "../replication/policies/policies.store.ts";
 import { findFault } from "./health.job.ts";

@@ -3,7 +3,7 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { createSecureContext } from "node:tls";
 import { err, ok, type Result } from "@sampan/env";
-import type { ApiRegistryChange } from "../../base/schema/index.ts";
+import type { ApiRegistryChange } from "../../base/index.ts";
 import type { RemoteTarget } from "./client.ts";
 import { parseRegistryType, parseRegistryUrl } from "./registry-type.core.ts";
 

@@ -2,7 +2,7 @@
 // replication filters and triggers that work with a registry as the source.
 
 import { type Env, IoError } from "@sampan/env";
-import type { ApiRegistryInfo } from "../../base/schema/index.ts";
+import type { ApiRegistryInfo } from "../../base/index.ts";
 import type { RemoteTarget } from "./client.ts";
 import { probeRemote } from "./ping.ts";
 import {

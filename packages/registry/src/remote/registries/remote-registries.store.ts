@@ -3,15 +3,25 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
-import type { Actor } from "../../base/events/actor.ts";
-import { createOutbox } from "../../base/events/outbox.ts";
-import { idSequences, takeId } from "../../base/meta/imported-ids.store.ts";
-import { text, u32 } from "../../base/meta/key-formats.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { decodeJson, encodeJson } from "../../base/meta/record-bytes.ts";
-import { isSequenceNumber, lineUpForNumber } from "../../base/meta/settings.ts";
-import { json, type Repair, type Table, table } from "../../base/meta/table.ts";
-import { findRow } from "../../base/meta/table-scans.ts";
+import {
+  type Actor,
+  type CommitFailure,
+  createOutbox,
+  decodeJson,
+  encodeJson,
+  findRow,
+  idSequences,
+  isSequenceNumber,
+  json,
+  lineUpForNumber,
+  type Repair,
+  runTransaction,
+  type Table,
+  table,
+  takeId,
+  text,
+  u32,
+} from "../../base/index.ts";
 import type { RegistryType } from "./registry-type.core.ts";
 
 export interface RemoteRegistryFields {

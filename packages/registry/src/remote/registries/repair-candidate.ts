@@ -2,7 +2,7 @@
 
 import { IoError } from "@sampan/env";
 import type { RemoteRepository } from "@sampan/oci/remote";
-import type { RepairCandidate, WantedContent } from "../../content/damage/repair-source.ts";
+import type { RepairCandidate, WantedContent } from "../../content/index.ts";
 
 export function remoteCandidate(
   origin: string,

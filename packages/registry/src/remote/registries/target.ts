@@ -3,8 +3,8 @@
 
 import { type Env, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { openSecret, sealSecret } from "../../access/keys/sealed-secrets.ts";
-import type { CommitFailure } from "../../base/meta/outcome.ts";
+import { openSecret, sealSecret } from "../../access/index.ts";
+import type { CommitFailure } from "../../base/index.ts";
 import type { RemoteTarget } from "./client.ts";
 import type { RemoteRegistry, RemoteRegistryFields } from "./remote-registries.store.ts";
 

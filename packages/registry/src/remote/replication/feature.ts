@@ -2,7 +2,7 @@
 
 import type { Env } from "@sampan/env";
 import { bindChecks } from "@sampan/env/health";
-import type { ContentFeature } from "../../content/content-feature.ts";
+import type { ContentFeature } from "../../content/index.ts";
 import { createReplication, createScheduledReplication } from "./operations.job.ts";
 import { createPartnerSource } from "./partners.ts";
 import { createLagMetrics } from "./policies/status.job.ts";

@@ -1,7 +1,7 @@
 // The records of one policy share a prefix, and so do those of one execution. In their keys, a byte after
 // the ID tells the tables apart.
 
-import { fields, type KeyFormat, u8, u32 } from "../../base/meta/key-formats.ts";
+import { fields, type KeyFormat, u8, u32 } from "../../base/index.ts";
 
 /** The ID of a policy or an execution, followed by that byte. */
 export function withPart(part: number): KeyFormat<number> {

@@ -2,13 +2,16 @@
 
 import { type Env, err, ok } from "@sampan/env";
 import type { Reader, Snapshot, Store } from "@sampan/kv/txn";
-import type { Actor } from "../../base/events/actor.ts";
-import { createOutbox } from "../../base/events/outbox.ts";
-import type { JobKind } from "../../base/jobs/job-kind.ts";
-import { readReasonToWait, waitingText } from "../../base/meta/hold.ts";
-import { runTransaction } from "../../base/meta/outcome.ts";
-import { lineUpForNumber } from "../../base/meta/settings.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
+import {
+  type Actor,
+  createOutbox,
+  type JobKind,
+  lineUpForNumber,
+  readReasonToWait,
+  runTransaction,
+  waitingText,
+  withSnapshot,
+} from "../../base/index.ts";
 import { hasEnded, type ReplicationExecution, skippedText } from "./executions/execution.core.ts";
 import {
   addExecution,

@@ -4,8 +4,8 @@
 import { type Env, IoError } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import type { RepositoryName } from "@sampan/oci/model";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import type { RepairSource, WantedContent } from "../../content/damage/repair-source.ts";
+import { withSnapshot } from "../../base/index.ts";
+import type { RepairSource, WantedContent } from "../../content/index.ts";
 import { remoteCandidate } from "../registries/repair-candidate.ts";
 import { destinationOf } from "./policies/filters.core.ts";
 import { listPolicies } from "./policies/policies.store.ts";

@@ -1,7 +1,7 @@
 // All routes of replication.
 
 import type { Store } from "@sampan/kv/txn";
-import type { Route } from "../../access/api/route.ts";
+import type { Route } from "../../access/index.ts";
 import { executionRoutes } from "./executions/executions.api.ts";
 import { policyRoutes } from "./policies/policies.api.ts";
 import type { Replication } from "./replication.ts";

@@ -6,12 +6,13 @@ import type { Snapshot, Store } from "@sampan/kv/txn";
 import {
   type CheckDeps,
   checkedTogetherMax,
+  listValues,
+  readReleasedMs,
+  scanValues,
   stuckMs,
   withoutSecrets,
-} from "../../base/meta/health.ts";
-import { readReleasedMs } from "../../base/meta/hold.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { listValues, scanValues } from "../../base/meta/table-scans.ts";
+  withSnapshot,
+} from "../../base/index.ts";
 import { skippedText } from "./executions/execution.core.ts";
 import { listExecutions, listTasks } from "./executions/executions.store.ts";
 import { whyStopped } from "./policies/filter-problems.store.ts";

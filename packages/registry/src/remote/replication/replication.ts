@@ -1,8 +1,7 @@
 // The operations of replication that the management API calls. Every write also adds its audit event.
 
 import type { Result } from "@sampan/env";
-import type { Actor } from "../../base/events/actor.ts";
-import type { CommitFailure } from "../../base/meta/outcome.ts";
+import type { Actor, CommitFailure } from "../../base/index.ts";
 import type { ReplicationExecution, ReplicationTask } from "./executions/execution.core.ts";
 import type { Policy, PolicyFields } from "./policies/policy.core.ts";
 

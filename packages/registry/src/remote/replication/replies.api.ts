@@ -1,18 +1,18 @@
 // Converts the records and failures of replication to the responses of the management API.
 
-import { type ApiFailure, commitFailed, failed } from "../../access/api/failure.ts";
-import type { ApiReply } from "../../access/api/route.ts";
-import type { CommitFailure } from "../../base/meta/outcome.ts";
-import type {
-  ApiRegistry,
-  ApiReplicationDryRun,
-  ApiReplicationExecution,
-  ApiReplicationFilter,
-  ApiReplicationPolicy,
-  ApiReplicationStatus,
-  ApiReplicationTask,
-} from "../../base/schema/index.ts";
-import { isoTime, timeOrZero } from "../../base/schema/time.ts";
+import { type ApiFailure, type ApiReply, commitFailed, failed } from "../../access/index.ts";
+import {
+  type ApiRegistry,
+  type ApiReplicationDryRun,
+  type ApiReplicationExecution,
+  type ApiReplicationFilter,
+  type ApiReplicationPolicy,
+  type ApiReplicationStatus,
+  type ApiReplicationTask,
+  type CommitFailure,
+  isoTime,
+  timeOrZero,
+} from "../../base/index.ts";
 import type { RemoteRegistry } from "../registries/remote-registries.store.ts";
 import type { ReplicationExecution, ReplicationTask } from "./executions/execution.core.ts";
 import { hasEvents, type Policy, type PolicyFilter } from "./policies/policy.core.ts";

@@ -5,13 +5,16 @@
 
 import type { Snapshot } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import type { ProjectName } from "../../base/core/project-name.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { namespaceOf, sharedProject } from "../../base/settings/projects/local-names.store.ts";
-import { reservedNames } from "../../base/settings/projects/names.store.ts";
-import { findProject } from "../../base/settings/projects/projects.store.ts";
-import { dockerHub } from "../../base/settings/values/hosts.core.ts";
-import { findRepository } from "../../content/repositories/repositories.ts";
+import {
+  dockerHub,
+  findProject,
+  namespaceOf,
+  type ProjectName,
+  reservedNames,
+  sharedProject,
+  withSnapshot,
+} from "../../base/index.ts";
+import { findRepository } from "../../content/index.ts";
 import { lookUp } from "./hub-lookups.ts";
 import { findHidingProjects, isMirroredRepository } from "./mirrored-names.store.ts";
 import { overrides } from "./overrides.store.ts";

@@ -3,8 +3,8 @@
 import type { Env } from "@sampan/env";
 import { bindChecks } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
-import type { Feature } from "../../access/api/feature.ts";
-import { dailySweep, loop } from "../../base/meta/loop.ts";
+import type { Feature } from "../../access/index.ts";
+import { dailySweep, loop } from "../../base/index.ts";
 import { overrideRoutes } from "./overrides.api.ts";
 import { releaseRoute } from "./release.api.ts";
 import { reservedHostRoutes } from "./reserved-hosts.api.ts";

@@ -2,11 +2,15 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { findLocalName, sharedProject } from "../../base/settings/projects/local-names.store.ts";
-import { hasMirrorHosts, isHeldHost } from "../../base/settings/projects/names.store.ts";
-import type { Project } from "../../base/settings/projects/projects.store.ts";
-import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
-import { parseHostAliases } from "../../base/settings/values/hosts.core.ts";
+import {
+  findLocalName,
+  hasMirrorHosts,
+  isHeldHost,
+  type Project,
+  parseHostAliases,
+  readConfiguration,
+  sharedProject,
+} from "../../base/index.ts";
 import { isOverridden } from "./overrides.store.ts";
 import { findServedHosts, isOrdinary } from "./sources.store.ts";
 

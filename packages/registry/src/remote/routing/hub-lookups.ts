@@ -3,10 +3,8 @@
 import { AssertionError, type Env, errorCode } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import { parseRepositoryName, type RepositoryName } from "@sampan/oci/model";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import type { Project } from "../../base/settings/projects/projects.store.ts";
-import { dockerHub } from "../../base/settings/values/hosts.core.ts";
-import { findRepository } from "../../content/repositories/repositories.ts";
+import { dockerHub, type Project, withSnapshot } from "../../base/index.ts";
+import { findRepository } from "../../content/index.ts";
 import { namespaceFor } from "../proxy-cache/names.core.ts";
 import { createConnect } from "../registries/connection.ts";
 import { findRemoteRegistry } from "../registries/remote-registries.store.ts";

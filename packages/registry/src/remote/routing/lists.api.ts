@@ -2,13 +2,20 @@
 
 import { assert } from "@sampan/env";
 import { mediaTypes } from "@sampan/oci/model";
-import type { RepositoryRoute } from "../../content/distribution/context.ts";
-import { getReferrers, pageReferrersMax } from "../../content/distribution/endpoints/referrers.ts";
-import { getTags } from "../../content/distribution/endpoints/tags.ts";
-import { nextLink } from "../../content/distribution/links.ts";
-import { pageEntriesMax, parsePage } from "../../content/distribution/pages.ts";
-import { failureReply, jsonReply, type Reply } from "../../content/distribution/reply.ts";
-import { type Call, queryOf } from "../../content/distribution/request.ts";
+import {
+  type Call,
+  failureReply,
+  getReferrers,
+  getTags,
+  jsonReply,
+  nextLink,
+  pageEntriesMax,
+  pageReferrersMax,
+  parsePage,
+  queryOf,
+  type Reply,
+  type RepositoryRoute,
+} from "../../content/index.ts";
 
 type Entry = string | { readonly digest: string };
 

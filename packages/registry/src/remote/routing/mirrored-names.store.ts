@@ -5,25 +5,24 @@
 import { ok } from "@sampan/env";
 import type { Reader, Snapshot, Store } from "@sampan/kv/txn";
 import { parseRepositoryName, type RepositoryName } from "@sampan/oci/model";
-import { type ProjectName, parseProjectName } from "../../base/core/project-name.ts";
-import { under } from "../../base/meta/keys.ts";
-import { runTransaction } from "../../base/meta/outcome.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { scanRows } from "../../base/meta/table-scans.ts";
 import {
+  dockerHub,
   findLocalName,
-  namespaceOf,
-  sharedProject,
-} from "../../base/settings/projects/local-names.store.ts";
-import {
+  findProject,
   hasMirrorClients,
+  isReadOnly,
   mirroredNames,
   mirrors,
-} from "../../base/settings/projects/names.store.ts";
-import { findProject } from "../../base/settings/projects/projects.store.ts";
-import { isReadOnly } from "../../base/settings/system/configuration.store.ts";
-import { dockerHub } from "../../base/settings/values/hosts.core.ts";
-import { findRepository, listRepositoryNames } from "../../content/repositories/repositories.ts";
+  namespaceOf,
+  type ProjectName,
+  parseProjectName,
+  runTransaction,
+  scanRows,
+  sharedProject,
+  under,
+  withSnapshot,
+} from "../../base/index.ts";
+import { findRepository, listRepositoryNames } from "../../content/index.ts";
 import { isOverridden } from "./overrides.store.ts";
 import { popularNamespaces } from "./popular-namespaces.core.ts";
 import {

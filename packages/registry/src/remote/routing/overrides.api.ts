@@ -4,15 +4,29 @@ import { ok } from "@sampan/env";
 import type { Transaction } from "@sampan/kv/txn";
 import { parseRepositoryName } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
-import { commitFailed, failed } from "../../access/api/failure.ts";
-import { type PageQuery, pagedReply, pageQuery } from "../../access/api/paging.ts";
-import type { ApiReply, ApiRequest, Context, ListReply } from "../../access/api/route.ts";
-import { read, reply, route } from "../../access/api/route.ts";
-import { actorOf } from "../../access/auth/auth.ts";
-import { createOutbox } from "../../base/events/outbox.ts";
-import { runTransaction } from "../../base/meta/outcome.ts";
-import { type ApiOverride, arrayOf, overrideSchema } from "../../base/schema/index.ts";
-import { isoTime } from "../../base/schema/time.ts";
+import {
+  type ApiReply,
+  type ApiRequest,
+  actorOf,
+  type Context,
+  commitFailed,
+  failed,
+  type ListReply,
+  type PageQuery,
+  pagedReply,
+  pageQuery,
+  read,
+  reply,
+  route,
+} from "../../access/index.ts";
+import {
+  type ApiOverride,
+  arrayOf,
+  createOutbox,
+  isoTime,
+  overrideSchema,
+  runTransaction,
+} from "../../base/index.ts";
 import { overrides, pageOverrides } from "./overrides.store.ts";
 
 const path = "/api/v2.0/overrides";

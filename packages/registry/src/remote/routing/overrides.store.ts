@@ -2,9 +2,7 @@
 // override is a project's name, which covers every name under it, or a repository's. It outlives both.
 
 import type { Reader, Snapshot } from "@sampan/kv/txn";
-import { text } from "../../base/meta/key-formats.ts";
-import { under } from "../../base/meta/keys.ts";
-import { json, table } from "../../base/meta/table.ts";
+import { json, table, text, under } from "../../base/index.ts";
 
 export interface Override {
   readonly name: string;

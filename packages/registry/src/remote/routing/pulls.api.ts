@@ -11,29 +11,32 @@ import {
   type RepositoryName,
   uncountedHeader,
 } from "@sampan/oci/model";
-import { insufficientAccess } from "../../access/auth/failure.ts";
-import { grants, isAnonymous } from "../../access/auth/identity.ts";
-import { projectOf } from "../../base/core/project-name.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { lazyTagSuffix } from "../../base/schema/lazy-pull.ts";
-import { findBlob } from "../../content/blobs/blob-links.ts";
-import { authFailure } from "../../content/distribution/authorization.ts";
-import type {
-  DistributionContext,
-  RepositoryRoute,
-  Resolution,
-} from "../../content/distribution/context.ts";
-import { getBlob } from "../../content/distribution/endpoints/blobs.ts";
-import { getPieceHashes } from "../../content/distribution/endpoints/piece-hashes.ts";
-import { getReferrers } from "../../content/distribution/endpoints/referrers.ts";
-import { getTags } from "../../content/distribution/endpoints/tags.ts";
-import { dispatch, withProbeMiss } from "../../content/distribution/miss-handler.ts";
-import { failureReply, type Reply, replyHeader } from "../../content/distribution/reply.ts";
-import { type Call, headerOf } from "../../content/distribution/request.ts";
-import { whyNoCopy } from "../../content/lazy-pull/explanations.ts";
-import { statManifest } from "../../content/manifests/manifests.ts";
-import { findRepository } from "../../content/repositories/repositories.ts";
-import { baseTagOf, findByLazyTag, resolveLazyTag } from "../../content/tags/lazy-tags.ts";
+import { grants, insufficientAccess, isAnonymous } from "../../access/index.ts";
+import { lazyTagSuffix, projectOf, withSnapshot } from "../../base/index.ts";
+import {
+  authFailure,
+  baseTagOf,
+  type Call,
+  type DistributionContext,
+  dispatch,
+  failureReply,
+  findBlob,
+  findByLazyTag,
+  findRepository,
+  getBlob,
+  getPieceHashes,
+  getReferrers,
+  getTags,
+  headerOf,
+  type Reply,
+  type RepositoryRoute,
+  type Resolution,
+  replyHeader,
+  resolveLazyTag,
+  statManifest,
+  whyNoCopy,
+  withProbeMiss,
+} from "../../content/index.ts";
 import { isList, mergeLists } from "./lists.api.ts";
 import { findCandidates, type Member } from "./sources.store.ts";
 

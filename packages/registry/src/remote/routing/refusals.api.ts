@@ -2,21 +2,27 @@
 
 import type { Snapshot } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { failed } from "../../access/api/failure.ts";
-import { type ApiReply, type Context, read } from "../../access/api/route.ts";
-import type { Identity } from "../../access/auth/auth.ts";
-import { administersProjects } from "../../access/auth/permissions/permissions.ts";
-import type { ProjectName } from "../../base/core/project-name.ts";
-import type { ApiProjectUpdate } from "../../base/schema/index.ts";
-import { findLocalName, sharedProject } from "../../base/settings/projects/local-names.store.ts";
-import { hasMirrorClients, mirrors } from "../../base/settings/projects/names.store.ts";
 import {
+  type ApiReply,
+  administersProjects,
+  type Context,
+  failed,
+  type Identity,
+  read,
+} from "../../access/index.ts";
+import {
+  type ApiProjectUpdate,
   changedMetadata,
+  dockerHub,
+  findLocalName,
   findProject,
+  hasMirrorClients,
+  mirrors,
   type Project,
+  type ProjectName,
   type Routing,
-} from "../../base/settings/projects/projects.store.ts";
-import { dockerHub } from "../../base/settings/values/hosts.core.ts";
+  sharedProject,
+} from "../../base/index.ts";
 import { whyNameIsMirrored } from "./mirrored-names.store.ts";
 import { findOverrideIn } from "./overrides.store.ts";
 import { isLocalNamespace, mayConflict } from "./sources.store.ts";

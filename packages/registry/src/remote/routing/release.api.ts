@@ -3,23 +3,30 @@
 import { err, ok } from "@sampan/env";
 import type { Transaction } from "@sampan/kv/txn";
 import { parseRepositoryName, type RepositoryName } from "@sampan/oci/model";
-import { commitFailed, failed } from "../../access/api/failure.ts";
-import { type ApiReply, type Context, read, reply, route } from "../../access/api/route.ts";
-import { actorOf } from "../../access/auth/auth.ts";
-import { parseProjectName } from "../../base/core/project-name.ts";
-import { runTransaction } from "../../base/meta/outcome.ts";
-import { findLocalName, setLocalName } from "../../base/settings/projects/local-names.store.ts";
 import {
+  type ApiReply,
+  actorOf,
+  type Context,
+  commitFailed,
+  failed,
+  read,
+  reply,
+  route,
+} from "../../access/index.ts";
+import {
+  findLocalName,
+  findProject,
   heldHosts,
   isHeldHost,
   isReserved,
   mirrors,
+  parseMirrorHost,
+  parseProjectName,
+  runTransaction,
+  setLocalName,
   unreserveName,
-} from "../../base/settings/projects/names.store.ts";
-import { findProject } from "../../base/settings/projects/projects.store.ts";
-import { parseMirrorHost } from "../../base/settings/values/hosts.core.ts";
-import { noteForJournal } from "../../content/journal/notes.store.ts";
-import { findRepository, repositoriesRange } from "../../content/repositories/repositories.ts";
+} from "../../base/index.ts";
+import { findRepository, noteForJournal, repositoriesRange } from "../../content/index.ts";
 import { auditName, invalidName, type NameRequest, nameQuery } from "./overrides.api.ts";
 import { isOverridden, overrides } from "./overrides.store.ts";
 

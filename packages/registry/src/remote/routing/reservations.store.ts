@@ -1,21 +1,20 @@
 // Lists and restores the names that deletions leave behind, so that an export can carry them.
 
 import type { Snapshot, Transaction } from "@sampan/kv/txn";
-import type { ProjectName } from "../../base/core/project-name.ts";
-import { scanRows } from "../../base/meta/table-scans.ts";
 import {
+  allProjects,
   findLocalName,
-  localNamesOf,
-  setLocalName,
-} from "../../base/settings/projects/local-names.store.ts";
-import {
   isReserved,
+  localNamesOf,
   nameReservations,
+  type ProjectName,
+  projectIds,
+  projectRecords,
   reserveMember,
   reserveName,
-} from "../../base/settings/projects/names.store.ts";
-import { allProjects } from "../../base/settings/projects/projects.store.ts";
-import { projectIds, projectRecords } from "../../base/settings/projects/tables.store.ts";
+  scanRows,
+  setLocalName,
+} from "../../base/index.ts";
 
 export const reservationKinds = ["deleted", "members", "local", "routed"] as const;
 const localKinds = { local: "ordinary", routed: "routed" } as const;

@@ -1,20 +1,28 @@
 // The hosts of former mirrors: /api/v2.0/reserved-hosts. release.api.ts releases them.
 
 import { err, ok } from "@sampan/env";
-import { commitFailed, failed } from "../../access/api/failure.ts";
-import { pagedReply, pageOf } from "../../access/api/paging.ts";
-import { type ApiReply, type Context, read, reply, route } from "../../access/api/route.ts";
-import { actorOf } from "../../access/auth/auth.ts";
-import { runTransaction } from "../../base/meta/outcome.ts";
-import { arrayOf } from "../../base/schema/index.ts";
 import {
+  type ApiReply,
+  actorOf,
+  type Context,
+  commitFailed,
+  failed,
+  pagedReply,
+  pageOf,
+  read,
+  reply,
+  route,
+} from "../../access/index.ts";
+import {
+  arrayOf,
   heldHosts,
   isHeldHost,
   listReservedHosts,
   type MirrorExists,
   mirrors,
-} from "../../base/settings/projects/names.store.ts";
-import { parseMirrorHost } from "../../base/settings/values/hosts.core.ts";
+  parseMirrorHost,
+  runTransaction,
+} from "../../base/index.ts";
 import { auditName, listQuery, type NameRequest, nameQuery } from "./overrides.api.ts";
 import { mirrorExists } from "./settings.api.ts";
 

@@ -2,14 +2,20 @@
 
 import { ok } from "@sampan/env";
 import { parseRepositoryName } from "@sampan/oci/model";
-import { commitFailed, failed } from "../../access/api/failure.ts";
-import { pagedReply, pageOf } from "../../access/api/paging.ts";
-import type { ApiReply, ApiRequest, Context } from "../../access/api/route.ts";
-import { read, reply, route } from "../../access/api/route.ts";
-import { actorOf } from "../../access/auth/auth.ts";
-import { parseProjectName } from "../../base/core/project-name.ts";
-import { runTransaction } from "../../base/meta/outcome.ts";
-import { arrayOf } from "../../base/schema/index.ts";
+import {
+  type ApiReply,
+  type ApiRequest,
+  actorOf,
+  type Context,
+  commitFailed,
+  failed,
+  pagedReply,
+  pageOf,
+  read,
+  reply,
+  route,
+} from "../../access/index.ts";
+import { arrayOf, parseProjectName, runTransaction } from "../../base/index.ts";
 import { auditName, invalidName, listQuery, nameQuery } from "./overrides.api.ts";
 import {
   addReservation,

@@ -5,18 +5,26 @@ import { AssertionError, type Env, errorMessage } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Snapshot } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { projectOf } from "../../base/core/project-name.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { isHeldHost } from "../../base/settings/projects/names.store.ts";
-import type { Project } from "../../base/settings/projects/projects.store.ts";
-import { dockerHub, parseMirrorHost } from "../../base/settings/values/hosts.core.ts";
-import type { CheckPush, Resolution, ResolveName } from "../../content/distribution/context.ts";
 import {
+  dockerHub,
+  isHeldHost,
+  type Project,
+  parseMirrorHost,
+  projectOf,
+  withSnapshot,
+} from "../../base/index.ts";
+import {
+  type CheckPush,
   createProjectCache,
+  type DistributionRequest,
+  failureReply,
+  headerOf,
   type ProjectCacheDeps,
-} from "../../content/distribution/project-cache.ts";
-import { failureReply, tryAgainReply } from "../../content/distribution/reply.ts";
-import { type DistributionRequest, headerOf, queryOf } from "../../content/distribution/request.ts";
+  queryOf,
+  type Resolution,
+  type ResolveName,
+  tryAgainReply,
+} from "../../content/index.ts";
 import { answersForHost } from "./hosts.store.ts";
 import { recordMirrored } from "./mirrored-names.store.ts";
 import { isWithheld } from "./shared-names.ts";

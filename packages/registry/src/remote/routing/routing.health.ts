@@ -3,11 +3,14 @@
 import { findingsPerCheckMax, type HealthCheck, type Problem } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { scanRows } from "../../base/meta/table-scans.ts";
-import { namespaceOf } from "../../base/settings/projects/local-names.store.ts";
-import { hubAnswers, mirrors } from "../../base/settings/projects/names.store.ts";
-import { dockerHub } from "../../base/settings/values/hosts.core.ts";
+import {
+  dockerHub,
+  hubAnswers,
+  mirrors,
+  namespaceOf,
+  scanRows,
+  withSnapshot,
+} from "../../base/index.ts";
 import { findHidingProjects } from "./mirrored-names.store.ts";
 import { isWithheld } from "./shared-names.ts";
 

@@ -3,24 +3,25 @@
 import { isDeepStrictEqual } from "node:util";
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
-import { failed } from "../../access/api/failure.ts";
-import type { ApiReply } from "../../access/api/route.ts";
-import type { Identity } from "../../access/auth/auth.ts";
 import {
+  type ApiReply,
   administersProjects,
   allowedRepositories,
-} from "../../access/auth/permissions/permissions.ts";
-import { parseProjectName } from "../../base/core/project-name.ts";
-import type { ApiProjectUpdate } from "../../base/schema/index.ts";
-import { policySettingRows, projectSetting } from "../../base/schema/project-settings.ts";
-import type { MirrorExists } from "../../base/settings/projects/names.store.ts";
+  failed,
+  type Identity,
+} from "../../access/index.ts";
 import {
+  type ApiProjectUpdate,
   findProject,
+  type MirrorExists,
   type Project,
+  parseMirrorHost,
+  parseProjectName,
+  policySettingRows,
+  projectSetting,
   type Routing,
-} from "../../base/settings/projects/projects.store.ts";
-import { parseMirrorHost } from "../../base/settings/values/hosts.core.ts";
-import { noCopiesInVirtual } from "../../content/lazy-pull/lazy-pull.core.ts";
+} from "../../base/index.ts";
+import { noCopiesInVirtual } from "../../content/index.ts";
 import { addressOf } from "../registries/registry-type.core.ts";
 import { findRemoteRegistry } from "../registries/remote-registries.store.ts";
 import { findAnsweringMembers, hasSharedName } from "./sources.store.ts";

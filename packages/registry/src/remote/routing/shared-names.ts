@@ -6,22 +6,23 @@
 import { type Env, ok } from "@sampan/env";
 import type { Reader, Snapshot, Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import type { ProjectName } from "../../base/core/project-name.ts";
-import { under } from "../../base/meta/keys.ts";
-import { runTransaction } from "../../base/meta/outcome.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { scanRows } from "../../base/meta/table-scans.ts";
-import { namespaceOf } from "../../base/settings/projects/local-names.store.ts";
-import { hubAnswers, mirrors } from "../../base/settings/projects/names.store.ts";
 import {
   allProjects,
+  dockerHub,
   findProject,
+  hubAnswers,
+  isReadOnly,
+  mirrors,
+  namespaceOf,
   type Project,
-} from "../../base/settings/projects/projects.store.ts";
-import { parseRepositoryFilter } from "../../base/settings/projects/repository-filter.ts";
-import { isReadOnly } from "../../base/settings/system/configuration.store.ts";
-import { dockerHub } from "../../base/settings/values/hosts.core.ts";
-import { findRepository } from "../../content/repositories/repositories.ts";
+  type ProjectName,
+  parseRepositoryFilter,
+  runTransaction,
+  scanRows,
+  under,
+  withSnapshot,
+} from "../../base/index.ts";
+import { findRepository } from "../../content/index.ts";
 import { isOverridden } from "./overrides.store.ts";
 import { hasSharedName, mayConflict, repositoriesOf } from "./sources.store.ts";
 

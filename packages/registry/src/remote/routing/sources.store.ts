@@ -3,26 +3,27 @@
 
 import type { Reader, Snapshot } from "@sampan/kv/txn";
 import { parseRepositoryName, type RepositoryName } from "@sampan/oci/model";
-import { type ProjectName, projectOf } from "../../base/core/project-name.ts";
-import { allRepositories } from "../../base/core/repository-limit.ts";
 import {
+  allRepositories,
+  dockerHub,
   findLocalName,
-  localNames,
-  namespaceOf,
-  sharedProject,
-} from "../../base/settings/projects/local-names.store.ts";
-import {
+  findProjectById,
   formerMembers,
   hasMirrorClients,
   isReserved,
+  localNames,
   mirroredNames,
   mirrors,
   nameReservations,
-} from "../../base/settings/projects/names.store.ts";
-import { findProjectById, type Project } from "../../base/settings/projects/projects.store.ts";
-import { projectRecords } from "../../base/settings/projects/tables.store.ts";
-import { dockerHub, parseMirrorHost } from "../../base/settings/values/hosts.core.ts";
-import { filteredNames, findRepository } from "../../content/repositories/repositories.ts";
+  namespaceOf,
+  type Project,
+  type ProjectName,
+  parseMirrorHost,
+  projectOf,
+  projectRecords,
+  sharedProject,
+} from "../../base/index.ts";
+import { filteredNames, findRepository } from "../../content/index.ts";
 import { proxyNamesOf } from "../proxy-cache/names.core.ts";
 import { addressOf } from "../registries/registry-type.core.ts";
 import { findRemoteRegistry, type RemoteRegistry } from "../registries/remote-registries.store.ts";

@@ -4,25 +4,24 @@
 import { type Env, ok, trustedTime } from "@sampan/env";
 import type { Snapshot, Store, Transaction } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { parseProjectName } from "../../base/core/project-name.ts";
-import { runTransaction } from "../../base/meta/outcome.ts";
-import { readable } from "../../base/meta/record-bytes.ts";
-import { snapshotPerRead, withSnapshot } from "../../base/meta/snapshot.ts";
 import {
+  allProjects,
   findLocalName,
-  localNamesOf,
-  setLocalName,
-} from "../../base/settings/projects/local-names.store.ts";
-import {
   hasMirrorHosts,
+  isReadOnly,
+  localNamesOf,
   nameReservations,
+  parseProjectName,
+  projectRecords,
+  readable,
+  runTransaction,
+  setLocalName,
+  snapshotPerRead,
   unreserveName,
   unusedSince,
-} from "../../base/settings/projects/names.store.ts";
-import { allProjects } from "../../base/settings/projects/projects.store.ts";
-import { projectRecords } from "../../base/settings/projects/tables.store.ts";
-import { isReadOnly } from "../../base/settings/system/configuration.store.ts";
-import { repositoryRecords } from "../../content/repositories/repositories.ts";
+  withSnapshot,
+} from "../../base/index.ts";
+import { repositoryRecords } from "../../content/index.ts";
 import { isOverridden, overrides } from "./overrides.store.ts";
 
 /** Longer than a recycle bin can keep a deletion. */

@@ -1,9 +1,15 @@
 // The status of the advisory feed, and updates on request. They need the permissions of scan-all,
 // which also changes the reports of all projects.
 
-import { failed } from "../../access/api/failure.ts";
-import type { ApiReply, ApiRequest, Context } from "../../access/api/route.ts";
-import { read, reply, route } from "../../access/api/route.ts";
+import {
+  type ApiReply,
+  type ApiRequest,
+  type Context,
+  failed,
+  read,
+  reply,
+  route,
+} from "../../access/index.ts";
 import {
   type ApiAdvisoryEcosystem,
   type ApiAdvisoryStatus,
@@ -12,8 +18,8 @@ import {
   advisoryStatusSchema,
   advisoryUpdateQueuedSchema,
   advisoryUpdateSchema,
-} from "../../base/schema/advisory.ts";
-import { isoTime } from "../../base/schema/time.ts";
+  isoTime,
+} from "../../base/index.ts";
 import { type Advisories, feedOffReason } from "./advisories.job.ts";
 import { readFeedRevision, readStaleDates } from "./advisories.store.ts";
 import { dataTimesOf } from "./age.core.ts";

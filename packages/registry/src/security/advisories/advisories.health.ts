@@ -3,7 +3,7 @@
 import type { Clock } from "@sampan/env";
 import { type HealthCheck, type Problem, roughDuration, shellWord } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { withSnapshot } from "../../base/index.ts";
 import type { Advisories } from "./advisories.job.ts";
 import { readAges } from "./advisories.store.ts";
 import { dataTimesOf, graceLeftMs } from "./age.core.ts";

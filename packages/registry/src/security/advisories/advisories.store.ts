@@ -2,7 +2,7 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Advisory } from "@sampan/scanner/advisories";
-import { oneSnapshot } from "../../base/meta/snapshot.ts";
+import { oneSnapshot } from "../../base/index.ts";
 import type { StaleDates } from "./age.core.ts";
 import {
   advisoryHeads,

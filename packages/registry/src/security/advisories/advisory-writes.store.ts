@@ -7,8 +7,7 @@
 
 import type { Key, Store, Transaction } from "@sampan/kv/txn";
 import type { FeedRecord, FeedUpdate, StoredRecord } from "@sampan/scanner/feed";
-import { scanPages } from "../../base/meta/scan-pages.ts";
-import { snapshotPerRead, withSnapshot } from "../../base/meta/snapshot.ts";
+import { scanPages, snapshotPerRead, withSnapshot } from "../../base/index.ts";
 import { readAges, readFeedRevision } from "./advisories.store.ts";
 import { type AgeLimit, type Grace, nextStaleDates } from "./age.core.ts";
 import {

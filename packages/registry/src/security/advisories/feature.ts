@@ -3,8 +3,7 @@
 import type { Env } from "@sampan/env";
 import { bindChecks } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
-import type { Feature } from "../../access/api/feature.ts";
-import { withDeps } from "../../access/api/route.ts";
+import { type Feature, withDeps } from "../../access/index.ts";
 import { advisoryRoutes } from "./advisories.api.ts";
 import { advisoriesAge, advisoriesUpdate } from "./advisories.health.ts";
 import { type Advisories, type AdvisoryOptions, createAdvisories } from "./advisories.job.ts";

@@ -4,9 +4,7 @@
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Advisory, Rating } from "@sampan/scanner/advisories";
 import type { FeedPosition } from "@sampan/scanner/feed";
-import { fields, rising, single, text } from "../../base/meta/key-formats.ts";
-import { empty, json, table } from "../../base/meta/table.ts";
-import { scanValues } from "../../base/meta/table-scans.ts";
+import { empty, fields, json, rising, scanValues, single, table, text } from "../../base/index.ts";
 import { dataTimesOf, type Grace, type LastRead, type StaleDates } from "./age.core.ts";
 
 export interface Contents {

@@ -5,9 +5,7 @@
 import { IoError, ok } from "@sampan/env";
 import type { Mutex } from "@sampan/env/async";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
-import { text } from "../../base/meta/key-formats.ts";
-import { runTransaction } from "../../base/meta/outcome.ts";
-import { json, table } from "../../base/meta/table.ts";
+import { json, runTransaction, table, text } from "../../base/index.ts";
 import { newUpdateState, type UpdateState } from "./schedule.core.ts";
 import { ecosystemsMax } from "./tables.store.ts";
 

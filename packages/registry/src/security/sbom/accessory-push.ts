@@ -6,11 +6,8 @@ import type { Store } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { computeDigest, mediaTypes, parseManifest } from "@sampan/oci/model";
 import { ScanError } from "@sampan/scanner/model";
-import type { BlobStore } from "../../base/blobs/blobs.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { readConfiguration } from "../../base/settings/system/configuration.store.ts";
-import { commitBlob } from "../../content/blobs/blob-links.ts";
-import { putManifest } from "../../content/manifests/manifest-push.ts";
+import { type BlobStore, readConfiguration, withSnapshot } from "../../base/index.ts";
+import { commitBlob, putManifest } from "../../content/index.ts";
 import type { Accessory } from "./accessory.ts";
 
 export interface AccessoryDeps {

@@ -2,8 +2,7 @@
 
 import { computeDigest, digestHex, mediaTypes, type RepositoryName } from "@sampan/oci/model";
 import { type Inventory, ScanError } from "@sampan/scanner/model";
-import { sbomBytesMax, sbomTypes } from "../../content/assessments/sbom-types.core.ts";
-import type { ManifestStat } from "../../content/manifests/manifests.ts";
+import { type ManifestStat, sbomBytesMax, sbomTypes } from "../../content/index.ts";
 
 export interface SbomFacts {
   readonly repository: RepositoryName;

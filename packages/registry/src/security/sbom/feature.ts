@@ -1,9 +1,8 @@
 // Software bills of materials in SPDX and CycloneDX, stored as accessories of their images.
 
 import type { Env } from "@sampan/env";
-import { withDeps } from "../../access/api/route.ts";
-import { createArtifactContent } from "../../content/artifacts/artifact-content.ts";
-import type { ContentFeature } from "../../content/content-feature.ts";
+import { withDeps } from "../../access/index.ts";
+import { type ContentFeature, createArtifactContent } from "../../content/index.ts";
 import { createSbomJob, type GenerateDeps } from "./generate.job.ts";
 import { createRegeneration } from "./regeneration.ts";
 import { sbomRoutes } from "./sbom.api.ts";

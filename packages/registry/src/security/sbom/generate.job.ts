@@ -5,20 +5,18 @@
 import { type Env, errorMessage, IoError, ok } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import type { JobContext, JobKind } from "../../base/jobs/job-kind.ts";
-import { runTransaction } from "../../base/meta/outcome.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { deleteArtifact } from "../../content/artifacts/deletion/artifact-removal.store.ts";
-import { sbomRecords } from "../../content/assessments/sbom-records.store.ts";
+import { type JobContext, type JobKind, runTransaction, withSnapshot } from "../../base/index.ts";
 import {
   type Documents,
-  type ImageRecord,
+  deleteArtifact,
+  type ImageSbomRecord,
+  isBeingDeleted,
+  listReferrers,
+  type ManifestOf,
+  sbomRecords,
   sbomTypes,
-} from "../../content/assessments/sbom-types.core.ts";
-import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
-import { statManifest } from "../../content/manifests/manifests.ts";
-import { listReferrers } from "../../content/manifests/referrers.ts";
-import { isBeingDeleted } from "../../content/repositories/repository-removal.ts";
+  statManifest,
+} from "../../content/index.ts";
 import { isInProgress } from "../scanning/scan.core.ts";
 import type { Scans } from "../scanning/scan-services.ts";
 import { emitScanFinished } from "../scanning/scans/finished-event.store.ts";
@@ -92,7 +90,7 @@ export function createSbomJob(
   }
 
   /** Returns false if the request was stopped or replaced, or the image was deleted. */
-  async function finish(request: Request, outcome: Partial<ImageRecord>): Promise<boolean> {
+  async function finish(request: Request, outcome: Partial<ImageSbomRecord>): Promise<boolean> {
     const endMs = env.clock.now();
     const result = await runTransaction<boolean, never>(store, async (transaction) => {
       const record = await sbomRecords.get(transaction, request);

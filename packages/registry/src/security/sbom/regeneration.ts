@@ -4,15 +4,17 @@
 import type { Env } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
 import { computeDigest } from "@sampan/oci/model";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { sbomRecords } from "../../content/assessments/sbom-records.store.ts";
-import { listReferringManifests } from "../../content/damage/references.store.ts";
-import type { RepairSource } from "../../content/damage/repair-source.ts";
-import { manifestOutlines } from "../../content/manifests/content-records.ts";
-import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
-import { referrerRecords } from "../../content/manifests/manifest-records.ts";
-import { statManifest } from "../../content/manifests/manifests.ts";
-import { listReferrers } from "../../content/manifests/referrers.ts";
+import { withSnapshot } from "../../base/index.ts";
+import {
+  listReferrers,
+  listReferringManifests,
+  type ManifestOf,
+  manifestOutlines,
+  type RepairSource,
+  referrerRecords,
+  sbomRecords,
+  statManifest,
+} from "../../content/index.ts";
 import { buildAccessory } from "./accessory.ts";
 import { sbomActor } from "./accessory-push.ts";
 import type { GenerateDeps } from "./generate.job.ts";

@@ -2,9 +2,8 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import type { ApiSbomOverview } from "../../base/schema/index.ts";
-import { isoTime } from "../../base/schema/time.ts";
-import type { Generation } from "../../content/assessments/sbom-types.core.ts";
+import { type ApiSbomOverview, isoTime } from "../../base/index.ts";
+import type { Generation } from "../../content/index.ts";
 import { readGenerations } from "./sbom-status.ts";
 
 /** Returns the overviews in the order of `digests`, with null for an artifact that has none. */

@@ -5,18 +5,24 @@ import { type Env, err, ok } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import { ScanError } from "@sampan/scanner/model";
-import { projectOf } from "../../base/core/project-name.ts";
-import { emitJobEvent } from "../../base/events/actor.ts";
-import type { EventConsumer } from "../../base/events/consumer.ts";
-import { addExecution, stopAll } from "../../base/jobs/executions.ts";
-import { jobTasks, type Trigger } from "../../base/jobs/records.store.ts";
-import { readLog } from "../../base/jobs/runs.ts";
-import { runTransaction } from "../../base/meta/outcome.ts";
-import { isOnFor } from "../../base/settings/policies/policy.store.ts";
-import { sbomRecords } from "../../content/assessments/sbom-records.store.ts";
-import type { ImageRecord } from "../../content/assessments/sbom-types.core.ts";
-import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
-import { manifestLinks } from "../../content/manifests/manifest-records.ts";
+import {
+  addExecution,
+  type EventConsumer,
+  emitJobEvent,
+  isOnFor,
+  jobTasks,
+  projectOf,
+  readLog,
+  runTransaction,
+  stopAll,
+  type Trigger,
+} from "../../base/index.ts";
+import {
+  type ImageSbomRecord,
+  type ManifestOf,
+  manifestLinks,
+  sbomRecords,
+} from "../../content/index.ts";
 import { isInProgress } from "../scanning/scan.core.ts";
 import type { Reports, SbomScans, ScanRefusal } from "../scanning/scan-services.ts";
 import { emitScanFinished } from "../scanning/scans/finished-event.store.ts";
@@ -155,7 +161,7 @@ interface SbomRequest {
   readonly manifest: ManifestOf;
   /** The manifest itself, or the images of an index. */
   readonly images: readonly Digest[];
-  readonly previous: ReadonlyMap<Digest, ImageRecord>;
+  readonly previous: ReadonlyMap<Digest, ImageSbomRecord>;
   readonly reportId: string;
   readonly trigger: Trigger;
   readonly operator: string;
@@ -187,7 +193,7 @@ async function queue(
     nowMs,
   });
   for (const [index, digest] of queued.entries()) {
-    const record: ImageRecord = {
+    const record: ImageSbomRecord = {
       type: "image",
       reportId,
       task: execution.firstTask + index,

@@ -2,15 +2,15 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { jobTasks } from "../../base/jobs/records.store.ts";
-import { sbomRecords } from "../../content/assessments/sbom-records.store.ts";
-import type {
-  Generation,
-  ImageRecord,
-  SbomRecord,
-} from "../../content/assessments/sbom-types.core.ts";
-import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
-import { manifestLinks } from "../../content/manifests/manifest-records.ts";
+import { jobTasks } from "../../base/index.ts";
+import {
+  type Generation,
+  type ImageSbomRecord,
+  type ManifestOf,
+  manifestLinks,
+  type SbomRecord,
+  sbomRecords,
+} from "../../content/index.ts";
 import { isInProgress } from "../scanning/scan.core.ts";
 import { combine } from "./sbom.core.ts";
 
@@ -18,7 +18,7 @@ import { combine } from "./sbom.core.ts";
 export async function findImageRecords(
   reader: Reader,
   manifest: ManifestOf,
-): Promise<Map<Digest, ImageRecord>> {
+): Promise<Map<Digest, ImageSbomRecord>> {
   const record = await sbomRecords.get(reader, manifest);
   const digests = record?.type === "index" ? record.children : [manifest.digest];
   return readImageRecords(reader, manifest.repository, digests);
@@ -29,9 +29,9 @@ export async function readImageRecords(
   reader: Reader,
   repository: RepositoryName,
   digests: readonly Digest[],
-): Promise<Map<Digest, ImageRecord>> {
+): Promise<Map<Digest, ImageSbomRecord>> {
   const records = await readCurrent(reader, repository, digests);
-  const images = new Map<Digest, ImageRecord>();
+  const images = new Map<Digest, ImageSbomRecord>();
   for (const [index, digest] of digests.entries()) {
     const record = records[index];
     if (record?.type === "image") images.set(digest, record);
@@ -79,7 +79,7 @@ async function readCurrent(
 }
 
 /** The job queue can start, stop or fail a task without the job writing the record. */
-async function withTaskStatus(reader: Reader, record: ImageRecord): Promise<ImageRecord> {
+async function withTaskStatus(reader: Reader, record: ImageSbomRecord): Promise<ImageSbomRecord> {
   if (!isInProgress(record.status)) return record;
   const task = await jobTasks.get(reader, record.task);
   if (task === null) return { ...record, status: "Stopped", endMs: record.startMs };

@@ -2,21 +2,20 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import { failed } from "../../access/api/failure.ts";
-import { read, route } from "../../access/api/route.ts";
-import { type SbomFormat, sbomFormats } from "../../base/schema/index.ts";
-import { sbomAddition } from "../../content/artifacts/additions/additions.api.ts";
-import type { ArtifactContent } from "../../content/artifacts/artifact-content.store.ts";
+import { failed, read, route } from "../../access/index.ts";
+import { type SbomFormat, sbomFormats } from "../../base/index.ts";
 import {
+  type ArtifactContent,
   artifactAt,
   artifactParams,
   artifactPath,
-} from "../../content/artifacts/path-params.api.ts";
-import { sbomRecords } from "../../content/assessments/sbom-records.store.ts";
-import { sbomTypes } from "../../content/assessments/sbom-types.core.ts";
-import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
-import { findListedManifest } from "../../content/manifests/manifests.ts";
-import { listReferrers } from "../../content/manifests/referrers.ts";
+  findListedManifest,
+  listReferrers,
+  type ManifestOf,
+  sbomAddition,
+  sbomRecords,
+  sbomTypes,
+} from "../../content/index.ts";
 
 const sbomQuery = {
   type: "object",

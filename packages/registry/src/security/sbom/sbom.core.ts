@@ -1,7 +1,6 @@
 // The state of SBOM generation for an index.
 
-import type { Generation } from "../../content/assessments/sbom-types.core.ts";
-import type { ScanStatus } from "../../content/assessments/scan-types.core.ts";
+import type { Generation, ScanStatus } from "../../content/index.ts";
 
 /** The name of the job queue and the vendor type, as in Harbor. */
 export const sbomJobName = "SBOM";

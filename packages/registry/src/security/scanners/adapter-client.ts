@@ -7,7 +7,7 @@ import { backoffMs } from "@sampan/env/backoff";
 import { fieldsOf, tryParseJson } from "@sampan/env/parse";
 import { createHttpClient, type HttpClient, type HttpResponse } from "@sampan/oci/remote";
 import { ScanError } from "@sampan/scanner/model";
-import type { ApiScannerMetadata } from "../../base/schema/index.ts";
+import type { ApiScannerMetadata } from "../../base/index.ts";
 import { parseMetadata } from "./adapter-messages.ts";
 import type { AdapterTarget } from "./registration.core.ts";
 

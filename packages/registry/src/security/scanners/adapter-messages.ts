@@ -4,8 +4,8 @@
 
 import { fieldsOf } from "@sampan/env/parse";
 import { type Cvss, ScanError, type Severity, severities } from "@sampan/scanner/model";
-import { type ApiScannerMetadata, reportMediaTypes } from "../../base/schema/index.ts";
-import type { ReportedFinding } from "../../content/assessments/scan-types.core.ts";
+import { type ApiScannerMetadata, reportMediaTypes } from "../../base/index.ts";
+import type { ReportedFinding } from "../../content/index.ts";
 
 export const findingsMax = 100_000;
 /** Longer texts and lists are truncated. */

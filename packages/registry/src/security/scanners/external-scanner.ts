@@ -3,8 +3,7 @@
 import { type Env, err, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import { ScanError } from "@sampan/scanner/model";
-import { createScannerCredentials } from "../../access/auth/tokens/scanner-credential.ts";
-import { openSecret } from "../../access/keys/sealed-secrets.ts";
+import { createScannerCredentials, openSecret } from "../../access/index.ts";
 import type { ExternalScanner, SelectScanner } from "../scanning/scan-services.ts";
 import { AdapterClient, withDeadline } from "./adapter-client.ts";
 import { parseReport, reportTypeFor } from "./adapter-messages.ts";

@@ -3,7 +3,7 @@
 import type { Env } from "@sampan/env";
 import { bindChecks } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
-import type { Feature } from "../../access/api/feature.ts";
+import type { Feature } from "../../access/index.ts";
 import { scannerRoutes } from "./scanners.api.ts";
 import { scannerUnreachable } from "./scanners.health.ts";
 

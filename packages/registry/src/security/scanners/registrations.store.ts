@@ -3,17 +3,23 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
-import type { ProjectName } from "../../base/core/project-name.ts";
-import { createOutbox } from "../../base/events/outbox.ts";
-import { takeReservedId } from "../../base/meta/imported-ids.store.ts";
-import { project, single, text } from "../../base/meta/key-formats.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { ignoreUnreadable } from "../../base/meta/record-bytes.ts";
-import { json, table } from "../../base/meta/table.ts";
-import { scanValues } from "../../base/meta/table-scans.ts";
-import { isEnforced } from "../../base/schema/system-policy.ts";
-import { readMinimums } from "../../base/settings/policies/policy.store.ts";
-import { projectRecords } from "../../base/settings/projects/tables.store.ts";
+import {
+  type CommitFailure,
+  createOutbox,
+  ignoreUnreadable,
+  isEnforced,
+  json,
+  type ProjectName,
+  project,
+  projectRecords,
+  readMinimums,
+  runTransaction,
+  scanValues,
+  single,
+  table,
+  takeReservedId,
+  text,
+} from "../../base/index.ts";
 import { builtIn, type Registration, type RegistrationFields } from "./registration.core.ts";
 
 export const registrationsMax = 100;

@@ -4,22 +4,29 @@ import { err, ok, type Result } from "@sampan/env";
 import { mediaTypes } from "@sampan/oci/model";
 import { ScanError } from "@sampan/scanner/model";
 import type { XStatic } from "typebox/schema";
-import { commitFailed, failed } from "../../access/api/failure.ts";
 import {
+  type ApiReply,
+  type ApiRequest,
+  type Context,
+  commitFailed,
   comparatorOf,
   containsIgnoringCase,
+  failed,
+  type ListReply,
   matches,
+  pagedReply,
+  pageOf,
+  pageQuery,
   parseFilter,
-} from "../../access/api/filter.ts";
-import { pagedReply, pageOf, pageQuery } from "../../access/api/paging.ts";
-import type { ApiReply, ApiRequest, Context, ListReply } from "../../access/api/route.ts";
-import { read, reply } from "../../access/api/route.ts";
+  read,
+  reply,
+} from "../../access/index.ts";
 import {
   type ApiScanner,
   type ApiScannerMetadata,
+  isoTime,
   reportMediaTypes,
-} from "../../base/schema/index.ts";
-import { isoTime } from "../../base/schema/time.ts";
+} from "../../base/index.ts";
 import { AdapterClient } from "./adapter-client.ts";
 import { openTarget, unreadableCredential } from "./external-scanner.ts";
 import { type AdapterTarget, builtIn, isBuiltIn, type Registration } from "./registration.core.ts";

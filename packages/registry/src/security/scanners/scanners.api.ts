@@ -3,24 +3,36 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { XStatic } from "typebox/schema";
-import { commitFailed, failed, unauthorized } from "../../access/api/failure.ts";
-import type { ApiReply, ApiRequest, Audit, Context } from "../../access/api/route.ts";
-import { projectIn, projectParams, read, reply, route } from "../../access/api/route.ts";
-import { actorOf } from "../../access/auth/auth.ts";
-import { sealSecret } from "../../access/keys/sealed-secrets.ts";
-import { findReservedId } from "../../base/meta/imported-ids.store.ts";
-import type { ApiScanner, ApiScannerRequest } from "../../base/schema/index.ts";
 import {
+  type ApiReply,
+  type ApiRequest,
+  type Audit,
+  actorOf,
+  type Context,
+  commitFailed,
+  failed,
+  projectIn,
+  projectParams,
+  read,
+  reply,
+  route,
+  sealSecret,
+  unauthorized,
+} from "../../access/index.ts";
+import {
+  type ApiScanner,
+  type ApiScannerRequest,
   arrayOf,
+  findReservedId,
+  isEnforced,
+  minimumsHint,
   projectScannerSchema,
+  readMinimums,
   scannerDefaultSchema,
   scannerMetadataSchema,
   scannerRequestSchema,
   scannerSchema,
-} from "../../base/schema/index.ts";
-import { isEnforced } from "../../base/schema/system-policy.ts";
-import { minimumsHint } from "../../base/settings/policies/minimums.ts";
-import { readMinimums } from "../../base/settings/policies/policy.store.ts";
+} from "../../base/index.ts";
 import { openTarget } from "./external-scanner.ts";
 import {
   type AdapterTarget,

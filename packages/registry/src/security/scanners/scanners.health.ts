@@ -2,8 +2,7 @@
 
 import { type HealthCheck, type Problem, shellWord } from "@sampan/env/health";
 import { ScanError } from "@sampan/scanner/model";
-import { type CheckDeps, probe } from "../../base/meta/health.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { type CheckDeps, probe, withSnapshot } from "../../base/index.ts";
 import { AdapterClient } from "./adapter-client.ts";
 import { openTarget, unreadableCredential } from "./external-scanner.ts";
 import type { Registration } from "./registration.core.ts";

@@ -2,11 +2,9 @@
 
 import { type Env, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { Feature } from "../../access/api/feature.ts";
-import { withDeps } from "../../access/api/route.ts";
-import type { BlobStore } from "../../base/blobs/blobs.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { createArtifactContent } from "../../content/artifacts/artifact-content.ts";
+import { type Feature, withDeps } from "../../access/index.ts";
+import { type BlobStore, withSnapshot } from "../../base/index.ts";
+import { createArtifactContent } from "../../content/index.ts";
 import type { Advisories } from "../advisories/advisories.job.ts";
 import { createInventories } from "./matching/inventories.ts";
 import { createMatcher } from "./matching/matcher.ts";

@@ -6,17 +6,14 @@ import type { Reader, Store } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import type { Coverage } from "@sampan/scanner/coverage";
 import type { Inventory } from "@sampan/scanner/model";
-import type { ProjectName } from "../../base/core/project-name.ts";
-import type { JobContext } from "../../base/jobs/job-kind.ts";
-import type { Trigger } from "../../base/jobs/records.store.ts";
-import type { CommitFailure } from "../../base/meta/outcome.ts";
+import type { CommitFailure, JobContext, ProjectName, Trigger } from "../../base/index.ts";
 import type {
+  ManifestOf,
   ReportedFinding,
   Scan,
   ScannerInfo,
   ScanResult,
-} from "../../content/assessments/scan-types.core.ts";
-import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
+} from "../../content/index.ts";
 
 export interface Report extends Coverage {
   /** In no particular order. The objects are shared with a cache. */

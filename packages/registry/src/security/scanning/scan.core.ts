@@ -5,11 +5,7 @@ import { mediaTypes } from "@sampan/oci/model";
 import type { Gap } from "@sampan/scanner/coverage";
 import type { Severity } from "@sampan/scanner/model";
 import { severities } from "@sampan/scanner/model";
-import type {
-  ReportedFinding,
-  ScanStatus,
-  ScanSummary,
-} from "../../content/assessments/scan-types.core.ts";
+import type { ReportedFinding, ScanStatus, ScanSummary } from "../../content/index.ts";
 import { gapsOf, reasonsAt, storeGaps } from "./coverage/gaps.core.ts";
 
 /** A small layer can list 100,000 packages that each have thousands of advisories. */

@@ -1,12 +1,9 @@
 // Lists the images that have one vulnerability, in the projects whose reports the caller may read.
 
 import type { XStatic } from "typebox/schema";
-import type { ApiRequest, Context, ListReply } from "../../access/api/route.ts";
-import { read, route } from "../../access/api/route.ts";
-import { arrayOf } from "../../base/schema/api.ts";
-import type { ApiVulnerabilityItem } from "../../base/schema/index.ts";
-import { vulnerabilityItemSchema } from "../../base/schema/security-hub.ts";
-import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
+import { type ApiRequest, type Context, type ListReply, read, route } from "../../access/index.ts";
+import { type ApiVulnerabilityItem, arrayOf, vulnerabilityItemSchema } from "../../base/index.ts";
+import type { ManifestOf } from "../../content/index.ts";
 import {
   nextPageHeaders,
   pagedSearchParameters,

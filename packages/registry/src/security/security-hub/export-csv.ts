@@ -1,7 +1,7 @@
 // Formats findings as CSV (RFC 4180), with Harbor's columns.
 
-import { harborCsvLine } from "../../base/schema/index.ts";
-import type { ReportedFinding } from "../../content/assessments/scan-types.core.ts";
+import { harborCsvLine } from "../../base/index.ts";
+import type { ReportedFinding } from "../../content/index.ts";
 
 export const csvHeader = harborCsvLine([
   "Repository",

@@ -6,11 +6,17 @@ import { promisify } from "node:util";
 import { deflateRaw, inflateRaw } from "node:zlib";
 import { IoError, ok } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
-import { fields, text, u32 } from "../../base/meta/key-formats.ts";
-import { runTransaction } from "../../base/meta/outcome.ts";
-import { snapshotPerRead, withSnapshot } from "../../base/meta/snapshot.ts";
-import { json, table } from "../../base/meta/table.ts";
-import { deflated } from "../../content/assessments/compressed.store.ts";
+import {
+  fields,
+  json,
+  runTransaction,
+  snapshotPerRead,
+  table,
+  text,
+  u32,
+  withSnapshot,
+} from "../../base/index.ts";
+import { deflated } from "../../content/index.ts";
 
 export interface ExportFile {
   readonly id: string;

@@ -1,8 +1,8 @@
 // The filters of a CSV export.
 
 import type { Result } from "@sampan/env";
-import { type Matcher, markOf, parseSelector } from "../../base/core/selector.ts";
-import type { ReportedFinding } from "../../content/assessments/scan-types.core.ts";
+import { type Matcher, markOf, parseSelector } from "../../base/index.ts";
+import type { ReportedFinding } from "../../content/index.ts";
 
 export interface ExportFilter {
   /** The name excludes the project. */

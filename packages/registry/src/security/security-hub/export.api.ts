@@ -5,33 +5,44 @@ import { Readable } from "node:stream";
 import { assert, err, ok, type Result } from "@sampan/env";
 import type { Reader, Snapshot } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
-import { authorize } from "../../access/api/authorization.ts";
-import { commitFailed, failed } from "../../access/api/failure.ts";
-import type { ApiReply, ApiRequest, Context } from "../../access/api/route.ts";
-import { read, reply, route } from "../../access/api/route.ts";
-import type { Identity } from "../../access/auth/auth.ts";
-import { subjectIn } from "../../access/auth/permissions/permissions.ts";
-import { patternProblem } from "../../base/core/pattern-check.ts";
-import { repositoriesFor } from "../../base/core/rbac.ts";
-import { coversLimit, limitOf } from "../../base/core/repository-limit.ts";
-import { emitJobEvent } from "../../base/events/actor.ts";
-import { addExecution, lineUpForJobNumbers, listExecutions } from "../../base/jobs/executions.ts";
-import { isFinal } from "../../base/jobs/jobs.core.ts";
-import type { Vendor } from "../../base/jobs/records.store.ts";
-import { type Execution, jobExecutions } from "../../base/jobs/records.store.ts";
-import { runTransaction } from "../../base/meta/outcome.ts";
-import { pathParams } from "../../base/schema/api.ts";
+import {
+  type ApiReply,
+  type ApiRequest,
+  authorize,
+  type Context,
+  commitFailed,
+  failed,
+  type Identity,
+  read,
+  reply,
+  route,
+  subjectIn,
+} from "../../access/index.ts";
 import {
   type ApiScanExport,
+  addExecution,
+  coversLimit,
+  type Execution,
+  emitJobEvent,
+  findProjectById,
+  isFinal,
+  isoTime,
+  jobExecutions,
+  limitOf,
+  lineUpForJobNumbers,
+  listExecutions,
+  pathParams,
+  patternProblem,
+  repositoriesFor,
+  runTransaction,
   scanExportDataType,
   scanExportJobSchema,
   scanExportListSchema,
   scanExportRequestSchema,
   scanExportSchema,
-} from "../../base/schema/security-hub.ts";
-import { isoTime } from "../../base/schema/time.ts";
-import { findProjectById } from "../../base/settings/projects/projects.store.ts";
-import { findRuleProblem } from "../../content/tags/rule-matches.ts";
+  type Vendor,
+} from "../../base/index.ts";
+import { findRuleProblem } from "../../content/index.ts";
 import { type ExportParameters, type ExportResult, scanDataExport } from "./export.job.ts";
 import { exportRecords, isExpired, readChunks } from "./export-files.store.ts";
 import { exportPattern } from "./export-filter.core.ts";

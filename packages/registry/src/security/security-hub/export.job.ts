@@ -3,12 +3,15 @@
 
 import { assert, type Clock, type Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { filterOf } from "../../base/core/repository-limit.ts";
-import type { JobKind } from "../../base/jobs/job-kind.ts";
-import { readAge } from "../../base/meta/ages/ages.ts";
-import { type Loop, loop } from "../../base/meta/loop.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { findProjectById } from "../../base/settings/projects/projects.store.ts";
+import {
+  filterOf,
+  findProjectById,
+  type JobKind,
+  type Loop,
+  loop,
+  readAge,
+  withSnapshot,
+} from "../../base/index.ts";
 import {
   chunkBytes,
   createExportFile,

@@ -1,8 +1,7 @@
 // The security hub: the summary and search across all scanned images, and the CSV export.
 
 import type { Env } from "@sampan/env";
-import type { Feature } from "../../access/api/feature.ts";
-import { withDeps } from "../../access/api/route.ts";
+import { type Feature, withDeps } from "../../access/index.ts";
 import { affectedRoutes } from "./affected.api.ts";
 import { exportRoutes } from "./export.api.ts";
 import { createExportCleanup, createExportJob } from "./export.job.ts";

@@ -3,10 +3,12 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import { labelsOfArtifacts } from "../../content/labels/artifact-labels.store.ts";
-import { listParents } from "../../content/manifests/artifact-visibility.ts";
-import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
-import { listTagsOf } from "../../content/tags/tags.ts";
+import {
+  labelsOfArtifacts,
+  listParents,
+  listTagsOf,
+  type ManifestOf,
+} from "../../content/index.ts";
 
 const parentsMax = 100;
 const tagsMax = 10_000;

@@ -4,15 +4,14 @@
 import type { Reader } from "@sampan/kv/txn";
 import { mediaTypes } from "@sampan/oci/model";
 import { type InstalledPackage, ScanError } from "@sampan/scanner/model";
-import type { ProjectName } from "../../base/core/project-name.ts";
-import { inProject } from "../../base/meta/keys.ts";
-import { layerLists } from "../../content/assessments/scan-records.store.ts";
-import { isGenerated } from "../../content/manifests/lazy-copies.ts";
+import { inProject, type ProjectName } from "../../base/index.ts";
 import {
   describedManifests,
+  isGenerated,
+  layerLists,
   type ManifestOf,
   manifestLinks,
-} from "../../content/manifests/manifest-records.ts";
+} from "../../content/index.ts";
 import type { ScanSource } from "./scanned-images.ts";
 
 export type ImagePackages =

@@ -4,12 +4,20 @@
 import { setImmediate } from "node:timers/promises";
 import type { PackageMatch } from "@sampan/scanner/sbom";
 import type { XStatic } from "typebox/schema";
-import { failed } from "../../access/api/failure.ts";
-import type { ApiReply, ApiRequest, Context } from "../../access/api/route.ts";
-import { read, route } from "../../access/api/route.ts";
-import type { ApiPackageSearch } from "../../base/schema/index.ts";
-import { type ApiPackageItem, packageSearchSchema } from "../../base/schema/security-hub.ts";
-import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
+import {
+  type ApiReply,
+  type ApiRequest,
+  type Context,
+  failed,
+  read,
+  route,
+} from "../../access/index.ts";
+import {
+  type ApiPackageItem,
+  type ApiPackageSearch,
+  packageSearchSchema,
+} from "../../base/index.ts";
+import type { ManifestOf } from "../../content/index.ts";
 import { tagsOfImage } from "./image-names.store.ts";
 import { listProjectManifests, readImagePackages } from "./image-packages.ts";
 import {

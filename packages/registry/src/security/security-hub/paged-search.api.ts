@@ -6,16 +6,18 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import { parseDigest, parseRepositoryName } from "@sampan/oci/model";
-import { authorize } from "../../access/api/authorization.ts";
-import { failed } from "../../access/api/failure.ts";
-import { type ApiReply, type Context, read } from "../../access/api/route.ts";
-import type { Identity } from "../../access/auth/auth.ts";
 import {
+  type ApiReply,
+  authorize,
+  type Context,
+  failed,
+  type Identity,
   type ReachableProject,
   reachableProjects,
-} from "../../access/auth/permissions/visible-projects.ts";
-import { projectOf } from "../../base/core/project-name.ts";
-import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
+  read,
+} from "../../access/index.ts";
+import { projectOf } from "../../base/index.ts";
+import type { ManifestOf } from "../../content/index.ts";
 
 export const pagedSearchParameters = {
   /** The name of the only project to search. */

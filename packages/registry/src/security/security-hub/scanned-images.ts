@@ -3,10 +3,8 @@
 
 import { setImmediate } from "node:timers/promises";
 import type { Store } from "@sampan/kv/txn";
-import type { ProjectName } from "../../base/core/project-name.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import type { ReportedFinding } from "../../content/assessments/scan-types.core.ts";
-import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
+import { type ProjectName, withSnapshot } from "../../base/index.ts";
+import type { ManifestOf, ReportedFinding } from "../../content/index.ts";
 import type { Reports, ScannedImage } from "../scanning/scan-services.ts";
 
 export interface ScanSource {

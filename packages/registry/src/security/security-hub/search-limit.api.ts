@@ -2,8 +2,7 @@
 
 import type { Env } from "@sampan/env";
 import { Semaphore } from "@sampan/env/async";
-import { failed } from "../../access/api/failure.ts";
-import type { ApiReply } from "../../access/api/route.ts";
+import { type ApiReply, failed } from "../../access/index.ts";
 
 const runningMax = 2;
 const waitingMax = 32;

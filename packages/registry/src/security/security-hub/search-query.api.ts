@@ -1,9 +1,9 @@
 // Turns the `q` parameter of the vulnerability search into tests of images and findings.
 
 import { err, ok, type Result } from "@sampan/env";
-import { type Condition, matcherOf, operandsOf, parseFilter } from "../../access/api/filter.ts";
-import { parseProjectName } from "../../base/core/project-name.ts";
-import type { ReportedFinding } from "../../content/assessments/scan-types.core.ts";
+import { type Condition, matcherOf, operandsOf, parseFilter } from "../../access/index.ts";
+import { parseProjectName } from "../../base/index.ts";
+import type { ReportedFinding } from "../../content/index.ts";
 import type { Search } from "./search.ts";
 
 const imageFields = ["project_id", "repository_name", "digest"];

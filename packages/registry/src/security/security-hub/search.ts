@@ -2,15 +2,15 @@
 // walks the scan records and reads the report of each image that its conditions do not rule out.
 
 import { severities } from "@sampan/scanner/model";
-import { type ProjectName, projectOf } from "../../base/core/project-name.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
 import {
   findProject,
   findProjectById,
   type Project,
-} from "../../base/settings/projects/projects.store.ts";
-import type { ReportedFinding } from "../../content/assessments/scan-types.core.ts";
-import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
+  type ProjectName,
+  projectOf,
+  withSnapshot,
+} from "../../base/index.ts";
+import type { ManifestOf, ReportedFinding } from "../../content/index.ts";
 import { tagsOfImage } from "./image-names.store.ts";
 import { findingsOf, type ScanSource, scannedImages } from "./scanned-images.ts";
 

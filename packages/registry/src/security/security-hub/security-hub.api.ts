@@ -1,22 +1,29 @@
 // Harbor's security summary and vulnerability search, which cover all projects.
 
 import type { XStatic } from "typebox/schema";
-import { failed } from "../../access/api/failure.ts";
-import { pagedReply, pageQuery } from "../../access/api/paging.ts";
-import type { ApiReply, ApiRequest, Context, ListReply } from "../../access/api/route.ts";
-import { read, reply, route } from "../../access/api/route.ts";
-import { sortedPage } from "../../access/api/sorted-page.ts";
-import { projectOf } from "../../base/core/project-name.ts";
-import { arrayOf } from "../../base/schema/api.ts";
-import type { ApiVulnerabilityItem } from "../../base/schema/index.ts";
+import {
+  type ApiReply,
+  type ApiRequest,
+  type Context,
+  failed,
+  type ListReply,
+  pagedReply,
+  pageQuery,
+  read,
+  reply,
+  route,
+  sortedPage,
+} from "../../access/index.ts";
 import {
   type ApiSecuritySummary,
+  type ApiVulnerabilityItem,
+  arrayOf,
+  findProject,
+  projectOf,
   securitySummarySchema,
   vulnerabilityItemSchema,
-} from "../../base/schema/security-hub.ts";
-import { findProject } from "../../base/settings/projects/projects.store.ts";
-import { countGenerated } from "../../content/manifests/lazy-copies.ts";
-import { manifestLinks } from "../../content/manifests/manifest-records.ts";
+} from "../../base/index.ts";
+import { countGenerated, manifestLinks } from "../../content/index.ts";
 import type { ScannedImage } from "../scanning/scan-services.ts";
 import type { ScanSource } from "./scanned-images.ts";
 import { type Match, searchFindings } from "./search.ts";

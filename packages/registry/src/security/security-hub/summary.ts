@@ -2,7 +2,7 @@
 // read only for the dangerous CVEs.
 
 import { type Severity, severityRank } from "@sampan/scanner/model";
-import type { ApiDangerousCve } from "../../base/schema/security-hub.ts";
+import type { ApiDangerousCve } from "../../base/index.ts";
 import type { ScannedImage } from "../scanning/scan-services.ts";
 import { findingsOf, type ScanSource, scannedImages } from "./scanned-images.ts";
 

@@ -2,9 +2,8 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import type { ApiArtifactSignature } from "../../base/schema/index.ts";
-import type { CheckedSignature } from "../../content/assessments/verdict-types.core.ts";
-import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
+import type { ApiArtifactSignature } from "../../base/index.ts";
+import type { CheckedSignature, ManifestOf } from "../../content/index.ts";
 import { indexesOf } from "../vulnerability-policy/exemptions.ts";
 import { readEffectiveSigners } from "./signers.store.ts";
 import type { Verdicts } from "./verdicts.ts";

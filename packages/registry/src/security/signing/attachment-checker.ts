@@ -8,15 +8,15 @@ import type { Reader } from "@sampan/kv/txn";
 import type { Descriptor, ImageManifest, Manifest } from "@sampan/oci/model";
 import type { Verdict } from "@sampan/trust/model";
 import { isBundleType, signatureFormatOf, verifySignatureManifest } from "@sampan/trust/verify";
-import { cacheLimit } from "../../base/meta/cache-limit.ts";
-import type { ArtifactContent } from "../../content/artifacts/artifact-content.store.ts";
+import { cacheLimit } from "../../base/index.ts";
 import {
+  type ArtifactContent,
   type Attachment,
   type CheckedSignature,
+  findListedManifest,
+  type ManifestOf,
   unverified,
-} from "../../content/assessments/verdict-types.core.ts";
-import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
-import { findListedManifest } from "../../content/manifests/manifests.ts";
+} from "../../content/index.ts";
 import { clip } from "../vulnerability-policy/policy.core.ts";
 import type { EffectiveSigners } from "./signers.store.ts";
 import { isFresh, rejectionMs, selectSignatures } from "./verdict.core.ts";

@@ -2,8 +2,7 @@
 
 import type { Env } from "@sampan/env";
 import { bindChecks } from "@sampan/env/health";
-import type { ContentFeature } from "../../content/content-feature.ts";
-import { withMinimum } from "../../content/distribution/pull-checks.ts";
+import { type ContentFeature, withMinimum } from "../../content/index.ts";
 import { createSignatureCheck, type SignatureCheckDeps } from "./pull-check.ts";
 import { signerRoutes } from "./signers.api.ts";
 import { signerChecks } from "./signers.health.ts";

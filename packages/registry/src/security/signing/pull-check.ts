@@ -6,21 +6,25 @@ import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import type { SignatureFormat } from "@sampan/trust/model";
-import type { BlobStore } from "../../base/blobs/blobs.ts";
-import { selects } from "../../base/core/doublestar.ts";
-import { isModelPart } from "../../base/core/model-format.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { projectSetting } from "../../base/schema/project-settings.ts";
-import type { Project } from "../../base/settings/projects/projects.store.ts";
-import { createArtifactContent } from "../../content/artifacts/artifact-content.ts";
-import { storedVerdicts } from "../../content/assessments/verdict-records.store.ts";
-import type {
-  CheckedSignature,
-  ImageVerdict,
-} from "../../content/assessments/verdict-types.core.ts";
-import type { Pull, PullCheck } from "../../content/distribution/pull-check.ts";
-import { type ManifestOf, manifestLinks } from "../../content/manifests/manifest-records.ts";
-import { findListedManifest } from "../../content/manifests/manifests.ts";
+import {
+  type BlobStore,
+  isModelPart,
+  type Project,
+  projectSetting,
+  selectsByWildcards,
+  withSnapshot,
+} from "../../base/index.ts";
+import {
+  type CheckedSignature,
+  createArtifactContent,
+  findListedManifest,
+  type ImageVerdict,
+  type ManifestOf,
+  manifestLinks,
+  type Pull,
+  type PullCheck,
+  storedVerdicts,
+} from "../../content/index.ts";
 import { indexesOf } from "../vulnerability-policy/exemptions.ts";
 import { type EffectiveSigners, readEffectiveSigners } from "./signers.store.ts";
 import { explainDenial, isAccepted } from "./verdict.core.ts";
@@ -69,7 +73,7 @@ export function createSignatureCheck(env: Env, deps: SignatureCheckDeps): PullCh
     const trust = withSnapshot(store, (reader) => readEffectiveSigners(reader, project.id));
     trust.catch(() => states.delete(project));
     const pattern = projectSetting(project.metadata, "content_trust_excluded_repositories");
-    const isExcluded = selects({ pattern, excludes: false });
+    const isExcluded = selectsByWildcards({ pattern, excludes: false });
     const state = { trust, isExcluded, allowed: new Map<string, number>() };
     states.set(project, state);
     return state;

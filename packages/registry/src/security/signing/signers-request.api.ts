@@ -2,8 +2,7 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import { type Signer, TrustError } from "@sampan/trust/model";
-import { wildcardProblem } from "../../base/core/pattern-check.ts";
-import type { ApiSignerRequest } from "../../base/schema/index.ts";
+import { type ApiSignerRequest, wildcardProblem } from "../../base/index.ts";
 
 type Field = Exclude<keyof ApiSignerRequest, "name" | "type">;
 

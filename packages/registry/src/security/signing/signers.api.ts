@@ -5,23 +5,39 @@
 
 import { createPublicKey, hash } from "node:crypto";
 import type { XStatic } from "typebox/schema";
-import { viaRoute } from "../../access/api/audit-state.ts";
-import { commitFailed, failed } from "../../access/api/failure.ts";
-import { type PageQuery, pagedReply, pageOf, pageQuery } from "../../access/api/paging.ts";
-import type { ApiReply, ApiRequest, Audit, Context, ListReply } from "../../access/api/route.ts";
-import { projectIn, projectParams, read, reply, route } from "../../access/api/route.ts";
-import { actorOf } from "../../access/auth/auth.ts";
-import type { CommitFailure } from "../../base/meta/outcome.ts";
-import { pathParams } from "../../base/schema/api.ts";
-import type { ApiSigner, ApiSignerRequest, ApiWithdrawnTrust } from "../../base/schema/index.ts";
 import {
+  type ApiReply,
+  type ApiRequest,
+  type Audit,
+  actorOf,
+  type Context,
+  commitFailed,
+  failed,
+  type ListReply,
+  type PageQuery,
+  pagedReply,
+  pageOf,
+  pageQuery,
+  projectIn,
+  projectParams,
+  read,
+  reply,
+  route,
+  viaRoute,
+} from "../../access/index.ts";
+import {
+  type ApiSigner,
+  type ApiSignerRequest,
+  type ApiWithdrawnTrust,
   arrayOf,
+  type CommitFailure,
+  isoTime,
+  minimumsHint,
+  pathParams,
   signerRequestSchema,
   signerSchema,
   withdrawnTrustSchema,
-} from "../../base/schema/index.ts";
-import { isoTime } from "../../base/schema/time.ts";
-import { minimumsHint } from "../../base/settings/policies/minimums.ts";
+} from "../../base/index.ts";
 import type { SignerChange, SignerFailure, SignerRecord } from "./signers.store.ts";
 import {
   addSigner,

@@ -3,10 +3,7 @@
 import type { HealthCheck, Problem } from "@sampan/env/health";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { SignatureFormat } from "@sampan/trust/model";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { isEnforced } from "../../base/schema/system-policy.ts";
-import { readMinimums } from "../../base/settings/policies/policy.store.ts";
-import { allProjects } from "../../base/settings/projects/projects.store.ts";
+import { allProjects, isEnforced, readMinimums, withSnapshot } from "../../base/index.ts";
 import { readTrustedFormats } from "./signers.store.ts";
 
 const intervalMs = 10 * 60_000;

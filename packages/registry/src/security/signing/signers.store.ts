@@ -11,15 +11,19 @@ import { isDeepStrictEqual } from "node:util";
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { SignatureFormat, Signer } from "@sampan/trust/model";
-import type { ProjectName } from "../../base/core/project-name.ts";
-import { createOutbox } from "../../base/events/outbox.ts";
-import { u32 } from "../../base/meta/key-formats.ts";
-import { type CommitFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { oneSnapshot } from "../../base/meta/snapshot.ts";
-import { json, table } from "../../base/meta/table.ts";
-import { isEnforced } from "../../base/schema/system-policy.ts";
-import { readMinimums } from "../../base/settings/policies/policy.store.ts";
-import { projectIds } from "../../base/settings/projects/tables.store.ts";
+import {
+  type CommitFailure,
+  createOutbox,
+  isEnforced,
+  json,
+  oneSnapshot,
+  type ProjectName,
+  projectIds,
+  readMinimums,
+  runTransaction,
+  table,
+  u32,
+} from "../../base/index.ts";
 
 const systemScope = 0;
 

@@ -4,17 +4,22 @@
 import { type Env, ok } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { projectOf } from "../../base/core/project-name.ts";
-import type { EventConsumer } from "../../base/events/consumer.ts";
-import type { LogEvent } from "../../base/events/event.ts";
-import { type Loop, loop } from "../../base/meta/loop.ts";
-import { runTransaction } from "../../base/meta/outcome.ts";
-import { withSnapshot } from "../../base/meta/snapshot.ts";
-import { findProject } from "../../base/settings/projects/projects.store.ts";
-import { isSignatureTag } from "../../content/artifacts/accessories/accessories.store.ts";
-import type { Attachment } from "../../content/assessments/verdict-types.core.ts";
-import { manifestOutlines } from "../../content/manifests/content-records.ts";
-import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
+import {
+  type EventConsumer,
+  findProject,
+  type LogEvent,
+  type Loop,
+  loop,
+  projectOf,
+  runTransaction,
+  withSnapshot,
+} from "../../base/index.ts";
+import {
+  type Attachment,
+  isSignatureTag,
+  type ManifestOf,
+  manifestOutlines,
+} from "../../content/index.ts";
 import { type EffectiveSigners, readEffectiveSigners } from "./signers.store.ts";
 import { firstRefresh, imagesToRefresh, refreshes } from "./verdicts.store.ts";
 import type { Verdicts } from "./verdicts.ts";

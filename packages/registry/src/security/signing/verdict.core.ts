@@ -2,10 +2,7 @@
 
 import { isDueAt } from "@sampan/env/deadlines";
 import type { SignatureFormat } from "@sampan/trust/model";
-import type {
-  CheckedSignature,
-  ImageVerdict,
-} from "../../content/assessments/verdict-types.core.ts";
+import type { CheckedSignature, ImageVerdict } from "../../content/index.ts";
 
 /** Returns true if the signature satisfies the gate, provided that it is still attached. */
 export function isAccepted({ verdict }: CheckedSignature, nowMs: number): boolean {

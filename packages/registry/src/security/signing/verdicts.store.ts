@@ -1,19 +1,17 @@
 // The stored verdicts of images, and the pending refreshes of them.
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
-import type { ProjectName } from "../../base/core/project-name.ts";
-import { project, text } from "../../base/meta/key-formats.ts";
-import { inProject } from "../../base/meta/keys.ts";
-import { json, table } from "../../base/meta/table.ts";
-import { signatureTag } from "../../content/artifacts/accessories/accessories.store.ts";
-import { storedVerdicts } from "../../content/assessments/verdict-records.store.ts";
-import type { Attachment, ImageVerdict } from "../../content/assessments/verdict-types.core.ts";
+import { inProject, json, type ProjectName, project, table, text } from "../../base/index.ts";
 import {
+  type Attachment,
+  type ImageVerdict,
   type ManifestOf,
   manifestLinks,
   referrerRecords,
+  signatureTag,
+  storedVerdicts,
   tagRecords,
-} from "../../content/manifests/manifest-records.ts";
+} from "../../content/index.ts";
 
 /** Does nothing if the image has been deleted. */
 export async function putVerdict(

@@ -4,11 +4,13 @@
 import { type Env, errorMessage, ok } from "@sampan/env";
 import { SingleFlight } from "@sampan/env/async";
 import type { Store, Transaction } from "@sampan/kv/txn";
-import type { BlobStore } from "../../base/blobs/blobs.ts";
-import { isStoreFailure, runTransaction } from "../../base/meta/outcome.ts";
-import { createArtifactContent } from "../../content/artifacts/artifact-content.ts";
-import { storedVerdicts } from "../../content/assessments/verdict-records.store.ts";
-import type { Attachment, ImageVerdict } from "../../content/assessments/verdict-types.core.ts";
+import { type BlobStore, isStoreFailure, runTransaction } from "../../base/index.ts";
+import {
+  type Attachment,
+  createArtifactContent,
+  type ImageVerdict,
+  storedVerdicts,
+} from "../../content/index.ts";
 import { type CheckRequest, createAttachmentChecker, hashOf } from "./attachment-checker.ts";
 import { isFresh, selectSignatures } from "./verdict.core.ts";
 import { isAttached, listAttachments, putVerdict } from "./verdicts.store.ts";

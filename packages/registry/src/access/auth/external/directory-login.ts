@@ -4,8 +4,7 @@
 import { type Env, err, ok, type Result } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Store } from "@sampan/kv/txn";
-import type { CommitFailure } from "../../../base/meta/outcome.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { type CommitFailure, withSnapshot } from "../../../base/index.ts";
 import type { Identity, UserDisabled } from "../identity.ts";
 import { identityNow } from "../verification/revalidation.ts";
 import {

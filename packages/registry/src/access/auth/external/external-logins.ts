@@ -3,9 +3,7 @@
 
 import { type Env, err, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { CommitFailure } from "../../../base/meta/outcome.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
-import type { Configuration } from "../../../base/settings/system/configuration.core.ts";
+import { type CommitFailure, type Configuration, withSnapshot } from "../../../base/index.ts";
 import {
   type DirectoryAnswer,
   noteDirectory,

@@ -6,7 +6,7 @@ import { type Env, errorMessage, IoError } from "@sampan/env";
 import { SingleFlight } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
 import { type Store, StoreError } from "@sampan/kv/txn";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { withSnapshot } from "../../../base/index.ts";
 import { isOtherPerson, saveRecheck } from "../../users/external-users.store.ts";
 import { type ExternalUser, findUserById, isExternal } from "../../users/users.store.ts";
 import type { ExternalRef, UserDisabled } from "../identity.ts";

@@ -3,7 +3,7 @@
 
 import type { Env } from "@sampan/env";
 import { tryParseJsonObject } from "@sampan/env/parse";
-import { secretFingerprint } from "../../../base/meta/secret-fingerprint.ts";
+import { secretFingerprint } from "../../../base/index.ts";
 import { accountIdentity, type Identity } from "../identity.ts";
 import { tokenService } from "../tokens/tokens.ts";
 import { type ExternalLogins, sourceOf } from "./external-logins.ts";

@@ -3,7 +3,7 @@
 // external-logins.ts decides what that means for an account. Its methods do not throw if the
 // provider is down, and each of them has a timeout.
 
-import type { Configuration } from "../../../base/settings/system/configuration.core.ts";
+import type { Configuration } from "../../../base/index.ts";
 import type { ProviderGroup } from "../../groups/group.core.ts";
 import type { EntryIdentity } from "../../users/entry-identity.core.ts";
 import type { ExternalUser, ProviderName } from "../../users/users.store.ts";

@@ -3,7 +3,7 @@
 import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { CommitFailure } from "../../../base/meta/outcome.ts";
+import type { CommitFailure } from "../../../base/index.ts";
 import { setPasswordHash } from "../../users/password.store.ts";
 import type { LoginFailure, PasswordLogin } from "./password-login.ts";
 import { busyRetryAfterS } from "./password-login.ts";

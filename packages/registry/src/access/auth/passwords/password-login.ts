@@ -7,11 +7,14 @@
 import type { Counter, Env, Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { clientOf, shownAddress } from "../../../base/http/client-address.ts";
-import type { CommitFailure } from "../../../base/meta/outcome.ts";
-import { secretFingerprint } from "../../../base/meta/secret-fingerprint.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
-import { readConfiguration } from "../../../base/settings/system/configuration.store.ts";
+import {
+  type CommitFailure,
+  clientOf,
+  readConfiguration,
+  secretFingerprint,
+  shownAddress,
+  withSnapshot,
+} from "../../../base/index.ts";
 import { findLogin, isExternal, type User, userNameCharsMax } from "../../users/users.store.ts";
 import {
   createDirectoryLogin,

@@ -2,8 +2,7 @@
 
 import { type Env, errorMessage, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { isStoreFailure, runTransaction } from "../../../base/meta/outcome.ts";
-import { withFingerprintOf } from "../../../base/meta/secret-fingerprint.ts";
+import { isStoreFailure, runTransaction, withFingerprintOf } from "../../../base/index.ts";
 import { replaceSecretHash } from "../../robots/robots.store.ts";
 import { findUserById, putUser } from "../../users/users.store.ts";
 import type { Identity } from "../identity.ts";

@@ -1,7 +1,7 @@
 // The permission that a request on /v2/ requires.
 
 import type { RepositoryName } from "@sampan/oci/model";
-import type { RepositoryAction } from "../../../base/core/rbac.ts";
+import type { RepositoryAction } from "../../../base/index.ts";
 
 export type Need =
   /** GET /v2/: any valid credential. */

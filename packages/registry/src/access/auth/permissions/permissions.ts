@@ -3,21 +3,22 @@
 
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import type { ProjectPermission } from "../../../base/core/permission.ts";
-import type { ProjectName } from "../../../base/core/project-name.ts";
-import { projectOf } from "../../../base/core/project-name.ts";
-import type { RepositoryAction, Subject } from "../../../base/core/rbac.ts";
 import {
   type AskedProject,
+  findProject,
   mayInSystem,
   mayUseRepository,
+  type ProjectName,
+  type ProjectPermission,
+  projectOf,
+  type RepositoryAction,
+  type RepositoryFilter,
   type RoleGrant,
   repositoriesFor,
-} from "../../../base/core/rbac.ts";
-import type { RepositoryFilter } from "../../../base/core/repository-limit.ts";
-import type { Scope } from "../../../base/core/scope.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
-import { findProject } from "../../../base/settings/projects/projects.store.ts";
+  type Scope,
+  type Subject,
+  withSnapshot,
+} from "../../../base/index.ts";
 import { findGrants, listRoles, withOwnPermissions } from "../../members/roles.store.ts";
 import type { Identity, TokenAccess } from "../identity.ts";
 import { grants, onlyRepositoryOf } from "../identity.ts";

@@ -2,17 +2,20 @@
 // projects and those with a role or grant for the caller are read.
 
 import type { Reader } from "@sampan/kv/txn";
-import type { ProjectPermission } from "../../../base/core/permission.ts";
-import type { ProjectName } from "../../../base/core/project-name.ts";
-import { ofPublic, repositoriesFor, type Subject } from "../../../base/core/rbac.ts";
-import { anyOf, type RepositoryFilter } from "../../../base/core/repository-limit.ts";
 import {
+  anyOf,
   findProjectNames,
   findProjects,
   listProjects,
   listPublicProjects,
+  ofPublic,
   type Project,
-} from "../../../base/settings/projects/projects.store.ts";
+  type ProjectName,
+  type ProjectPermission,
+  type RepositoryFilter,
+  repositoriesFor,
+  type Subject,
+} from "../../../base/index.ts";
 import { listRoles } from "../../members/roles.store.ts";
 import type { Identity } from "../identity.ts";
 import { subjectsIn } from "./permissions.ts";

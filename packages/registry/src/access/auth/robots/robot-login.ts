@@ -4,10 +4,12 @@
 
 import type { Env } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
-import { parseProjectName } from "../../../base/core/project-name.ts";
-import { secretFingerprint } from "../../../base/meta/secret-fingerprint.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
-import { findProject } from "../../../base/settings/projects/projects.store.ts";
+import {
+  findProject,
+  parseProjectName,
+  secretFingerprint,
+  withSnapshot,
+} from "../../../base/index.ts";
 import { expiryOf, findRobotByName, nameInSystem, type Robot } from "../../robots/robots.store.ts";
 import { findLogin } from "../../users/users.store.ts";
 import type { CurrentConfiguration } from "../current-configuration.ts";

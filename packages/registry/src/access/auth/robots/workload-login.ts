@@ -4,8 +4,7 @@
 
 import type { Env, Result } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
-import { readConfiguration } from "../../../base/settings/system/configuration.store.ts";
+import { readConfiguration, withSnapshot } from "../../../base/index.ts";
 import { findRobot, type Robot } from "../../robots/robots.store.ts";
 import { findLogin } from "../../users/users.store.ts";
 import type { WorkloadRule } from "../../workload-identity/rule.core.ts";

@@ -5,8 +5,7 @@
 
 import { AssertionError, type Env, errorMessage } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { secretFingerprint } from "../../../base/meta/secret-fingerprint.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { secretFingerprint, withSnapshot } from "../../../base/index.ts";
 import {
   type AccessToken,
   findAccessToken,

@@ -4,7 +4,7 @@
 import { type Env, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import type { CommitFailure } from "../../../base/meta/outcome.ts";
+import type { CommitFailure } from "../../../base/index.ts";
 import { createTokens } from "./tokens.ts";
 
 /** No user or robot can have this name, because of the parentheses. */

@@ -5,10 +5,7 @@
 import { type Env, ok, type Result } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { projectOf } from "../../../base/core/project-name.ts";
-import type { CommitFailure } from "../../../base/meta/outcome.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
-import { findProject } from "../../../base/settings/projects/projects.store.ts";
+import { type CommitFailure, findProject, projectOf, withSnapshot } from "../../../base/index.ts";
 import type { CredentialRef, Identity } from "../identity.ts";
 import { parseAuthorization } from "../verification/credentials.ts";
 import type { SecretLogin } from "../verification/secret-login.ts";

@@ -3,7 +3,7 @@
 import { type Env, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { JWK } from "jose";
-import type { CommitFailure } from "../../../base/meta/outcome.ts";
+import type { CommitFailure } from "../../../base/index.ts";
 import { ensureKey, hasEnded, type OpenKey, readKeys } from "../../keys/open-keys.store.ts";
 
 export interface TokenKey extends OpenKey {

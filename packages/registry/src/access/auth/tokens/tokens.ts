@@ -6,7 +6,7 @@ import type { Env, Result } from "@sampan/env";
 import { ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import { decodeJwt, decodeProtectedHeader, errors, jwtVerify, SignJWT } from "jose";
-import type { CommitFailure } from "../../../base/meta/outcome.ts";
+import type { CommitFailure } from "../../../base/index.ts";
 import type { CredentialRef, TokenAccess } from "../identity.ts";
 import { createTokenKeys, type TokenKey } from "./token-keys.ts";
 

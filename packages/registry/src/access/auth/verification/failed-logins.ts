@@ -4,12 +4,17 @@
 
 import { type Env, errorMessage, IoError, ok } from "@sampan/env";
 import { type Reader, type Store, StoreError } from "@sampan/kv/txn";
-import type { LoginFailureReason, OutboxEvent } from "../../../base/events/event.ts";
-import { addEvents } from "../../../base/events/outbox.ts";
-import { clientOf } from "../../../base/http/client-address.ts";
-import { type Loop, loop, type Next } from "../../../base/meta/loop.ts";
-import { runTransaction } from "../../../base/meta/outcome.ts";
-import { readConfiguration } from "../../../base/settings/system/configuration.store.ts";
+import {
+  addEvents,
+  clientOf,
+  type LoginFailureReason,
+  type Loop,
+  loop,
+  type Next,
+  type OutboxEvent,
+  readConfiguration,
+  runTransaction,
+} from "../../../base/index.ts";
 import { findLogin, userNameCharsMax } from "../../users/users.store.ts";
 import { findRobotAs } from "../robots/robot-login.ts";
 import { redactLoginName } from "./login-name.ts";

@@ -2,9 +2,7 @@
 
 import { AssertionError, type Env, errorMessage } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { shownAddress } from "../../../base/http/client-address.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
-import type { SecondFactorStep } from "../../../base/schema/second-factor.ts";
+import { type SecondFactorStep, shownAddress, withSnapshot } from "../../../base/index.ts";
 import { noteRefusal } from "../../second-factor/refusals.store.ts";
 import { readRequirement } from "../../second-factor/requirement.store.ts";
 import { missingStep } from "../../second-factor/second-factor.core.ts";

@@ -3,9 +3,7 @@
 // seconds. This needs no scrypt and no signature check.
 
 import type { Reader, Store } from "@sampan/kv/txn";
-import { secretFingerprint } from "../../../base/meta/secret-fingerprint.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
-import { readConfiguration } from "../../../base/settings/system/configuration.store.ts";
+import { readConfiguration, secretFingerprint, withSnapshot } from "../../../base/index.ts";
 import { findAccessToken, hasEnded } from "../../logins/access-tokens.store.ts";
 import { findRobot } from "../../robots/robots.store.ts";
 import { readRequirement } from "../../second-factor/requirement.store.ts";

@@ -5,9 +5,7 @@
 import type { Env, Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { LoginFailureReason } from "../../../base/events/event.ts";
-import type { CommitFailure } from "../../../base/meta/outcome.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { type CommitFailure, type LoginFailureReason, withSnapshot } from "../../../base/index.ts";
 import type { AccountUses } from "../account-uses.ts";
 import type { AccountRefused, ProviderUnavailable } from "../external/external-logins.ts";
 import type { Rechecks } from "../external/external-rechecks.ts";

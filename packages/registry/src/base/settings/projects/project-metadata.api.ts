@@ -6,6 +6,7 @@ import { doublestarProblem } from "../../core/pattern-check.ts";
 import { normalizeTrashSetting } from "../../core/trash-period.ts";
 import { findProjectSetting } from "../../schema/project-settings.ts";
 import { storageLimitBytesMax } from "../../schema/quota.ts";
+import { noCopiesInProxy } from "./virtual.core.ts";
 
 export function isProxyKey(key: string): boolean {
   return findProjectSetting(key)?.group === "proxy";
@@ -74,6 +75,3 @@ function readFlag(key: string, value: string): Result<"true" | "false", string> 
   if (yes.includes(value)) return ok("true");
   return no.includes(value) ? ok("false") : err(`metadata ${key} must be "true" or "false"`);
 }
-
-export const noCopiesInProxy =
-  "a proxy cache project serves only what its upstream has; replicate the images into another project";

@@ -6,3 +6,6 @@ export function storesNothing(project: { readonly name: string; readonly virtual
     ? null
     : `${project.name} is a virtual project and stores nothing; use one of its members`;
 }
+
+export const noCopiesInProxy =
+  "a proxy cache project serves only what its upstream has; replicate the images into another project";

@@ -3,7 +3,7 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import { hasRows } from "../../../base/meta/table-scans.ts";
+import { hasRows } from "../../../base/index.ts";
 import { manifestOutlines } from "../../manifests/content-records.ts";
 import {
   describedManifests,

@@ -1,9 +1,8 @@
 // Renders an accessory in Harbor's form.
 
 import type { RepositoryName } from "@sampan/oci/model";
-import { numberOf } from "../../../access/api/number.ts";
-import type { ApiAccessory } from "../../../base/schema/index.ts";
-import { isoTime } from "../../../base/schema/time.ts";
+import { numberOf } from "../../../access/index.ts";
+import { type ApiAccessory, isoTime } from "../../../base/index.ts";
 import { iconDigestOf } from "../icons/icons.core.ts";
 import type { Accessory } from "./accessories.store.ts";
 

@@ -2,7 +2,7 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import type { ApiAccessory } from "../../../base/schema/index.ts";
+import type { ApiAccessory } from "../../../base/index.ts";
 import { listParents } from "../../manifests/artifact-visibility.ts";
 import { accessoriesMax, accessoriesOf } from "./accessories.store.ts";
 import { apiAccessory } from "./accessory.api.ts";

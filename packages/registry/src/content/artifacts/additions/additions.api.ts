@@ -3,20 +3,30 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import { type Descriptor, isForeignLayer, type Manifest } from "@sampan/oci/model";
-import { failed } from "../../../access/api/failure.ts";
-import { comparatorOf, matches, parseFilter } from "../../../access/api/filter.ts";
-import { type PageQuery, pagedReply, pageOf, pageQuery } from "../../../access/api/paging.ts";
 import {
   type ApiReply,
   type ApiRequest,
   type Context,
+  comparatorOf,
+  failed,
   type ListReply,
+  matches,
+  type PageQuery,
+  pagedReply,
+  pageOf,
+  pageQuery,
+  parseFilter,
   read,
   reply,
   route,
-} from "../../../access/api/route.ts";
-import type { ApiAccessory, ApiLayer } from "../../../base/schema/index.ts";
-import { accessorySchema, arrayOf, layerSchema } from "../../../base/schema/index.ts";
+} from "../../../access/index.ts";
+import {
+  type ApiAccessory,
+  type ApiLayer,
+  accessorySchema,
+  arrayOf,
+  layerSchema,
+} from "../../../base/index.ts";
 import { sbomBytesMax } from "../../assessments/sbom-types.core.ts";
 import type { ListedManifest } from "../../manifests/manifests.ts";
 import { readModelFormats } from "../../manifests/model-formats.ts";

@@ -4,9 +4,7 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { ignoreUnreadable } from "../../../base/meta/record-bytes.ts";
-import { scanPages } from "../../../base/meta/scan-pages.ts";
-import { oneSnapshot } from "../../../base/meta/snapshot.ts";
+import { ignoreUnreadable, oneSnapshot, scanPages } from "../../../base/index.ts";
 import { formerAccessories, formerSubjects, repushes } from "../../gc/tables.ts";
 import { manifestOutlines } from "../../manifests/content-records.ts";
 import { copyOrigins } from "../../manifests/lazy-copies.ts";

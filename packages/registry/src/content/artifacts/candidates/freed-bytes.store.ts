@@ -3,7 +3,7 @@
 
 import type { Entry, Reader } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import { type Lookup, readBatch } from "../../../base/meta/batch.ts";
+import { type Lookup, readBatch } from "../../../base/index.ts";
 import { blobRecords } from "../../blobs/blob-records.ts";
 import { heldBlobs } from "../../blobs/manifest-blobs.ts";
 import { type ManifestSet, manifestName } from "../../gc/untagged.store.ts";

@@ -1,6 +1,6 @@
 // The latest times of an artifact that a wrong clock allows (base/meta/ages/ages.ts).
 
-import type { Ages } from "../../../base/meta/ages/ages.ts";
+import type { Ages } from "../../../base/index.ts";
 import type { Candidate } from "./candidate.core.ts";
 
 type TimeOf = (storedMs: number) => number;

@@ -6,8 +6,7 @@ import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { Digest, Manifest, RepositoryName, Tag } from "@sampan/oci/model";
-import type { CommitFailure } from "../../../base/meta/outcome.ts";
-import { snapshotPerRead, withSnapshot } from "../../../base/meta/snapshot.ts";
+import { type CommitFailure, snapshotPerRead, withSnapshot } from "../../../base/index.ts";
 import { type BlobMountFailure, findBlob, mountBlob } from "../../blobs/blob-links.ts";
 import { readContents } from "../../manifests/batch-lookups.ts";
 import {

@@ -5,13 +5,20 @@ import { err, ok } from "@sampan/env";
 import type { Digest, Reference, RepositoryName } from "@sampan/oci/model";
 import { parseReference, parseRepositoryName } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
-import { authorize } from "../../../access/api/authorization.ts";
-import { commitFailed, failed, tagImmutable } from "../../../access/api/failure.ts";
-import type { ApiReply, ApiRequest, Context } from "../../../access/api/route.ts";
-import { projectIn, read, route } from "../../../access/api/route.ts";
-import { actorOf } from "../../../access/auth/auth.ts";
-import type { ProjectPermission } from "../../../base/core/permission.ts";
-import { projectOf } from "../../../base/core/project-name.ts";
+import {
+  type ApiReply,
+  type ApiRequest,
+  actorOf,
+  authorize,
+  type Context,
+  commitFailed,
+  failed,
+  projectIn,
+  read,
+  route,
+  tagImmutable,
+} from "../../../access/index.ts";
+import { type ProjectPermission, projectOf } from "../../../base/index.ts";
 import { statManifest } from "../../manifests/manifests.ts";
 import { describeExcess } from "../../quotas/quota.core.ts";
 import { isBeingDeleted } from "../../repositories/repository-removal.ts";

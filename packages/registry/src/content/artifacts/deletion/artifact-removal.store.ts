@@ -15,9 +15,13 @@ import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import type { Key, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import { type CommitFailure, isStoreFailure, runTransaction } from "../../../base/meta/outcome.ts";
-import { ignoreUnreadable } from "../../../base/meta/record-bytes.ts";
-import { snapshotPerRead } from "../../../base/meta/snapshot.ts";
+import {
+  type CommitFailure,
+  ignoreUnreadable,
+  isStoreFailure,
+  runTransaction,
+  snapshotPerRead,
+} from "../../../base/index.ts";
 import { markNow } from "../../gc/mark-phase.store.ts";
 import { type DeletionOrigin, pendingDeletions } from "../../gc/tables.ts";
 import { isManifestNeeded } from "../../gc/untagged.store.ts";

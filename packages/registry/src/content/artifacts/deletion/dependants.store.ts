@@ -3,9 +3,7 @@
 
 import type { Range, Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import { readBatch } from "../../../base/meta/batch.ts";
-import { scanPages } from "../../../base/meta/scan-pages.ts";
-import { oneSnapshot, type Read } from "../../../base/meta/snapshot.ts";
+import { oneSnapshot, type Read, readBatch, scanPages } from "../../../base/index.ts";
 import { formerAccessories } from "../../gc/tables.ts";
 import { hasParent, type ManifestSet, manifestName } from "../../gc/untagged.store.ts";
 import { hasTag } from "../../manifests/artifact-visibility.ts";

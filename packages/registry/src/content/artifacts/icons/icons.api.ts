@@ -1,9 +1,8 @@
 // The route that returns the picture for the `icon` digest of an artifact.
 
 import { crc32, deflateSync } from "node:zlib";
-import { failed } from "../../../access/api/failure.ts";
-import { reply, route } from "../../../access/api/route.ts";
-import { pathParams } from "../../../base/schema/api.ts";
+import { failed, reply, route } from "../../../access/index.ts";
+import { pathParams } from "../../../base/index.ts";
 import { findIcon, type Icon } from "./icons.core.ts";
 
 const iconParams = pathParams({ digest: { type: "string", maxLength: 255 } });

@@ -1,8 +1,7 @@
 // Answers the sorts and filters of artifacts from ordered rows, where those are exact.
 
 import type { Snapshot } from "@sampan/kv/txn";
-import { boundsOf, type Condition } from "../../../access/api/filter.ts";
-import type { IndexRequest, Page } from "../../../access/api/listing.ts";
+import { boundsOf, type Condition, type IndexRequest, type Page } from "../../../access/index.ts";
 import { hasTag } from "../../manifests/artifact-visibility.ts";
 import type { ManifestOf } from "../../manifests/manifest-records.ts";
 import type { FormatCache } from "../../manifests/model-formats.ts";

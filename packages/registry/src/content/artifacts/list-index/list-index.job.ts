@@ -6,9 +6,7 @@ import type { Env } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Snapshot, Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import type { ProjectName } from "../../../base/core/project-name.ts";
-import { type Loop, loop } from "../../../base/meta/loop.ts";
-import { isReadOnly } from "../../../base/settings/system/configuration.store.ts";
+import { isReadOnly, type Loop, loop, type ProjectName } from "../../../base/index.ts";
 import type { Order } from "../../manifests/list-rows.ts";
 import { countArtifacts } from "../../manifests/push-times.ts";
 import {

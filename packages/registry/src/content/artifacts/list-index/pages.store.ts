@@ -2,7 +2,7 @@
 // pull time. The rows are in descending order. Ties are in the same order in both directions, as in a scan.
 
 import type { Key, Range, Snapshot } from "@sampan/kv/txn";
-import { keyAfter } from "../../../base/meta/keys.ts";
+import { keyAfter } from "../../../base/index.ts";
 import {
   type Order,
   orderRows,

@@ -3,11 +3,14 @@
 import { IoError, ok } from "@sampan/env";
 import type { Key, Range, Reader, Snapshot, Store, Transaction } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import type { ProjectName } from "../../../base/core/project-name.ts";
-import { inProject } from "../../../base/meta/keys.ts";
-import { runTransaction } from "../../../base/meta/outcome.ts";
-import { scanPages } from "../../../base/meta/scan-pages.ts";
-import { snapshotPerRead, withSnapshot } from "../../../base/meta/snapshot.ts";
+import {
+  inProject,
+  type ProjectName,
+  runTransaction,
+  scanPages,
+  snapshotPerRead,
+  withSnapshot,
+} from "../../../base/index.ts";
 import { hasTag } from "../../manifests/artifact-visibility.ts";
 import {
   chartRows,

@@ -2,7 +2,7 @@
 
 import type { Snapshot } from "@sampan/kv/txn";
 import type { RepositoryName, Tag } from "@sampan/oci/model";
-import type { Page } from "../../../access/api/sorted-page.ts";
+import type { Page } from "../../../access/index.ts";
 import { findAnyTags } from "../../manifests/salvage.ts";
 import { type TagRow, tagRows } from "../../tags/tag-rows.ts";
 import { manifestTags } from "../../tags/tag-times.ts";

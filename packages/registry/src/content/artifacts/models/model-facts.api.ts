@@ -2,8 +2,7 @@
 
 import { isObject } from "@sampan/env/parse";
 import type { Descriptor, Manifest } from "@sampan/oci/model";
-import { type ModelFormat, modelFormatOf } from "../../../base/core/model-format.ts";
-import type { ApiModel } from "../../../base/schema/index.ts";
+import { type ApiModel, type ModelFormat, modelFormatOf } from "../../../base/index.ts";
 import type { JsonObject } from "../additions/config-json.api.ts";
 import { textLayers } from "./model-layers.core.ts";
 

@@ -1,8 +1,7 @@
 // What the layers of a model hold, judged by their descriptors alone.
 
 import type { Descriptor } from "@sampan/oci/model";
-import type { ModelFormat } from "../../../base/core/model-format.ts";
-import type { ApiModelFile } from "../../../base/schema/index.ts";
+import type { ApiModelFile, ModelFormat } from "../../../base/index.ts";
 
 export type ModelText = "readme.md" | "license";
 

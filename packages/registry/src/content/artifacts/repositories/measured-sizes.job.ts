@@ -5,12 +5,19 @@
 import { type Env, isDueAt, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { findCursor } from "../../../base/events/cursors.ts";
-import { keyAfter, underAfter } from "../../../base/meta/keys.ts";
-import { type Fail, type Loop, longRounds, loop, type Next } from "../../../base/meta/loop.ts";
-import { runTransaction } from "../../../base/meta/outcome.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
-import { isReadOnly } from "../../../base/settings/system/configuration.store.ts";
+import {
+  type Fail,
+  findCursor,
+  isReadOnly,
+  keyAfter,
+  type Loop,
+  longRounds,
+  loop,
+  type Next,
+  runTransaction,
+  underAfter,
+  withSnapshot,
+} from "../../../base/index.ts";
 import { listRepositories, type Repository } from "../../repositories/repositories.ts";
 import {
   countManifests,

@@ -5,8 +5,7 @@
 
 import type { Reader, Snapshot } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { repository } from "../../../base/meta/key-formats.ts";
-import { json, table } from "../../../base/meta/table.ts";
+import { json, repository, table } from "../../../base/index.ts";
 import { manifestLinks } from "../../manifests/manifest-records.ts";
 import type { Repository } from "../../repositories/repositories.ts";
 import { readUpdateTimes } from "./update-times.store.ts";

@@ -1,30 +1,43 @@
 // The repository routes. Lists cover one project, or all projects that the caller may see.
 
 import type { Snapshot } from "@sampan/kv/txn";
-import { commitFailed, failed, tagImmutable } from "../../../access/api/failure.ts";
-import { jsonList, jsonTexts } from "../../../access/api/json-list.ts";
-import { listed } from "../../../access/api/listing.ts";
-import { numberOf } from "../../../access/api/number.ts";
-import { type PageQuery, pagedReply, pageQuery } from "../../../access/api/paging.ts";
-import type { ApiReply, ApiRequest, Audit, Context, ListReply } from "../../../access/api/route.ts";
 import {
+  type ApiReply,
+  type ApiRequest,
+  type Audit,
+  actorOf,
+  type Context,
+  commitFailed,
+  failed,
+  type Identity,
+  isAdmin,
+  jsonList,
+  jsonTexts,
+  type ListReply,
+  listed,
+  numberOf,
+  type PageQuery,
+  pagedReply,
+  pageQuery,
   projectIn,
   projectParams,
+  type ReachableProject,
   reachedIn,
   read,
   reply,
   route,
-} from "../../../access/api/route.ts";
-import { actorOf, type Identity } from "../../../access/auth/auth.ts";
-import { isAdmin } from "../../../access/auth/permissions/permissions.ts";
-import {
-  type ReachableProject,
   seenProjects,
-} from "../../../access/auth/permissions/visible-projects.ts";
-import type { ApiPurged, ApiRepository } from "../../../base/schema/index.ts";
-import { arrayOf, repositorySchema, repositoryUpdateSchema } from "../../../base/schema/index.ts";
-import { isoTime } from "../../../base/schema/time.ts";
-import { purgedSchema } from "../../../base/schema/trash.ts";
+  tagImmutable,
+} from "../../../access/index.ts";
+import {
+  type ApiPurged,
+  type ApiRepository,
+  arrayOf,
+  isoTime,
+  purgedSchema,
+  repositorySchema,
+  repositoryUpdateSchema,
+} from "../../../base/index.ts";
 import { startRepositoryDeletion } from "../../repositories/repository-deletions.job.ts";
 import { pathOf } from "../../trash/entries/keys.store.ts";
 import {

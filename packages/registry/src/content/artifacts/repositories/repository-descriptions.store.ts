@@ -4,10 +4,12 @@ import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { projectOf } from "../../../base/core/project-name.ts";
-import { createOutbox } from "../../../base/events/outbox.ts";
-import type { CommitFailure } from "../../../base/meta/outcome.ts";
-import { runTransaction } from "../../../base/meta/outcome.ts";
+import {
+  type CommitFailure,
+  createOutbox,
+  projectOf,
+  runTransaction,
+} from "../../../base/index.ts";
 import {
   findRepository,
   repositoryDescriptions,

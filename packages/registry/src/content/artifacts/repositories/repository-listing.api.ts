@@ -2,10 +2,8 @@
 
 import type { Snapshot } from "@sampan/kv/txn";
 import { parseDigest } from "@sampan/oci/model";
-import { batchesOf, type Listing } from "../../../access/api/listing.ts";
-import { numberOf } from "../../../access/api/number.ts";
-import { type ProjectName, projectOf } from "../../../base/core/project-name.ts";
-import { findProjects } from "../../../base/settings/projects/projects.store.ts";
+import { batchesOf, type Listing, numberOf } from "../../../access/index.ts";
+import { findProjects, type ProjectName, projectOf } from "../../../base/index.ts";
 import { listBlobRepositories } from "../../blobs/blob-links.ts";
 import { countPushes } from "../../manifests/push-times.ts";
 import { readPullCounts } from "../../pulls/pulls.store.ts";

@@ -1,15 +1,20 @@
 // Supplies the stored sizes to a list of repositories that is sorted by size.
 
 import type { Reader } from "@sampan/kv/txn";
-import { parseSortKeys } from "../../../access/api/filter.ts";
-import type { PageQuery } from "../../../access/api/paging.ts";
-import type { ApiRequest } from "../../../access/api/route.ts";
-import { allowedRepositories } from "../../../access/auth/permissions/permissions.ts";
-import type { ReachableProject } from "../../../access/auth/permissions/visible-projects.ts";
-import { type ProjectName, projectOf } from "../../../base/core/project-name.ts";
-import type { RepositoryFilter } from "../../../base/core/repository-limit.ts";
-import type { ApiRepository } from "../../../base/schema/index.ts";
-import { isoTime } from "../../../base/schema/time.ts";
+import {
+  type ApiRequest,
+  allowedRepositories,
+  type PageQuery,
+  parseSortKeys,
+  type ReachableProject,
+} from "../../../access/index.ts";
+import {
+  type ApiRepository,
+  isoTime,
+  type ProjectName,
+  projectOf,
+  type RepositoryFilter,
+} from "../../../base/index.ts";
 import type { Repository } from "../../repositories/repositories.ts";
 import type { SizeMeasurer } from "./measured-sizes.job.ts";
 import { readSizeStates, type SizeState } from "./measured-sizes.store.ts";

@@ -2,11 +2,17 @@
 
 import { parseDigest } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
-import { failed } from "../../../access/api/failure.ts";
-import type { ApiReply, ApiRequest, Context } from "../../../access/api/route.ts";
-import { read, reply, route } from "../../../access/api/route.ts";
-import { allowedRepositories } from "../../../access/auth/permissions/permissions.ts";
-import { type ApiRepositorySize, repositorySizeSchema } from "../../../base/schema/index.ts";
+import {
+  type ApiReply,
+  type ApiRequest,
+  allowedRepositories,
+  type Context,
+  failed,
+  read,
+  reply,
+  route,
+} from "../../../access/index.ts";
+import { type ApiRepositorySize, repositorySizeSchema } from "../../../base/index.ts";
 import {
   type RepositoryParams,
   repositoryParams,

@@ -3,7 +3,7 @@
 
 import type { Range, Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { hasRows } from "../../../base/meta/table-scans.ts";
+import { hasRows } from "../../../base/index.ts";
 import { locateBlobs } from "../../manifests/batch-lookups.ts";
 import { describeManifest, manifestLinks } from "../../manifests/manifest-records.ts";
 import { blobLinks, referenceRows, referencesFrom } from "../../references.ts";

@@ -3,11 +3,13 @@
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import type { EventConsumer } from "../../../base/events/consumer.ts";
-import type { LogEvent } from "../../../base/events/event.ts";
-import { repository } from "../../../base/meta/key-formats.ts";
-import { table } from "../../../base/meta/table.ts";
-import { varint } from "../../../base/meta/value-formats.ts";
+import {
+  type EventConsumer,
+  type LogEvent,
+  repository,
+  table,
+  varint,
+} from "../../../base/index.ts";
 import { findRepository } from "../../repositories/repositories.ts";
 
 export const updateTimes = table({

@@ -2,18 +2,24 @@
 
 import { Semaphore } from "@sampan/env/async";
 import type { XStatic } from "typebox/schema";
-import { failed } from "../../../access/api/failure.ts";
-import type { ApiReply, ApiRequest, Context } from "../../../access/api/route.ts";
-import { read, reply, route } from "../../../access/api/route.ts";
-import { isAdmin } from "../../../access/auth/permissions/permissions.ts";
-import { reachableProjects } from "../../../access/auth/permissions/visible-projects.ts";
+import {
+  type ApiReply,
+  type ApiRequest,
+  type Context,
+  failed,
+  isAdmin,
+  reachableProjects,
+  read,
+  reply,
+  route,
+} from "../../../access/index.ts";
 import {
   type ApiArtifactSearch,
   type ApiFoundArtifact,
   artifactSearchSchema,
+  isoTime,
   searchKinds,
-} from "../../../base/schema/index.ts";
-import { isoTime } from "../../../base/schema/time.ts";
+} from "../../../base/index.ts";
 import { describedManifests } from "../../manifests/manifest-records.ts";
 import { listTagsOf } from "../../tags/tags.ts";
 

@@ -4,8 +4,13 @@
 import type { Env } from "@sampan/env";
 import type { Range, Snapshot } from "@sampan/kv/txn";
 import { type Digest, parseTag, type RepositoryName, type Tag } from "@sampan/oci/model";
-import { bytes, keyAfter, under } from "../../../base/meta/keys.ts";
-import type { ApiFoundArtifact, SearchKind } from "../../../base/schema/index.ts";
+import {
+  type ApiFoundArtifact,
+  bytes,
+  keyAfter,
+  type SearchKind,
+  under,
+} from "../../../base/index.ts";
 import { labelManifests, labelNames } from "../../labels/tables.store.ts";
 import { type ManifestOf, tagRecords } from "../../manifests/manifest-records.ts";
 import { referenceRows } from "../../references.ts";

@@ -3,21 +3,32 @@
 
 import type { Snapshot } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { failed } from "../../../access/api/failure.ts";
 import {
+  type ApiRequest,
   type Condition,
+  type Context,
+  type Encoded,
+  failed,
+  jsonList,
+  type ListReply,
   matcherOf,
+  type PageQuery,
+  pagedReply,
+  pageQuery,
   parseFilter,
   parseSortKeys,
-} from "../../../access/api/filter.ts";
-import { jsonList } from "../../../access/api/json-list.ts";
-import { scanBatch } from "../../../access/api/listing.ts";
-import { type PageQuery, pagedReply, pageQuery } from "../../../access/api/paging.ts";
-import type { ApiRequest, Context, Encoded, ListReply } from "../../../access/api/route.ts";
-import { read, route } from "../../../access/api/route.ts";
-import { sortedPage } from "../../../access/api/sorted-page.ts";
-import type { ApiArtifact, ApiRepositoryTag, ApiTag } from "../../../base/schema/index.ts";
-import { arrayOf, repositoryTagSchema } from "../../../base/schema/index.ts";
+  read,
+  route,
+  scanBatch,
+  sortedPage,
+} from "../../../access/index.ts";
+import {
+  type ApiArtifact,
+  type ApiRepositoryTag,
+  type ApiTag,
+  arrayOf,
+  repositoryTagSchema,
+} from "../../../base/index.ts";
 import { readImmutableTags } from "../../immutability/immutable-tags.store.ts";
 import { type Artifact, readArtifacts } from "../../manifests/push-times.ts";
 import { hasDigestName } from "../../tags/tag-rows.ts";

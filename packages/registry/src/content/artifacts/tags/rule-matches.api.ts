@@ -1,14 +1,21 @@
 // Counts the tags that a rule's patterns match, so that its author sees what the rule applies to.
 
-import type { ApiReply, ApiRequest, Context } from "../../../access/api/route.ts";
-import { projectParams, read, reply, route } from "../../../access/api/route.ts";
-import type { Selector } from "../../../base/core/doublestar.ts";
+import {
+  type ApiReply,
+  type ApiRequest,
+  type Context,
+  projectParams,
+  read,
+  reply,
+  route,
+} from "../../../access/index.ts";
 import {
   type ApiRuleMatches,
   type ApiRuleMatchesQuery,
   ruleMatchesQuerySchema,
   ruleMatchesSchema,
-} from "../../../base/schema/index.ts";
+  type Selector,
+} from "../../../base/index.ts";
 import { countMatches, findRuleProblem } from "../../tags/rule-matches.ts";
 
 const schema = { query: ruleMatchesQuerySchema, reply: ruleMatchesSchema };

@@ -4,14 +4,25 @@ import { assert } from "@sampan/env";
 import type { Snapshot } from "@sampan/kv/txn";
 import { parseTag } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
-import { commitFailed, failed, tagImmutable } from "../../../access/api/failure.ts";
-import { type Listing, listed } from "../../../access/api/listing.ts";
-import { numberOf } from "../../../access/api/number.ts";
-import { pagedReply, pageQuery } from "../../../access/api/paging.ts";
-import type { ApiReply, ApiRequest, Context, ListReply } from "../../../access/api/route.ts";
-import { read, reply, route } from "../../../access/api/route.ts";
-import { actorOf } from "../../../access/auth/auth.ts";
-import { type ApiTag, arrayOf, tagSchema } from "../../../base/schema/index.ts";
+import {
+  type ApiReply,
+  type ApiRequest,
+  actorOf,
+  type Context,
+  commitFailed,
+  failed,
+  type Listing,
+  type ListReply,
+  listed,
+  numberOf,
+  pagedReply,
+  pageQuery,
+  read,
+  reply,
+  route,
+  tagImmutable,
+} from "../../../access/index.ts";
+import { type ApiTag, arrayOf, tagSchema } from "../../../base/index.ts";
 import { readImmutableTags } from "../../immutability/immutable-tags.store.ts";
 import { whyNotDeletable } from "../../lazy-pull/explanations.ts";
 import { deleteTag } from "../../manifests/manifest-removal.ts";

@@ -18,9 +18,7 @@ import {
   type RangesRequest,
   uncountedHeader,
 } from "@sampan/oci/model";
-import type { BlobBody } from "../../../base/blobs/blobs.ts";
-import { streamBlobBody } from "../../../base/blobs/body-stream.ts";
-import { openSnapshot, withSnapshot } from "../../../base/meta/snapshot.ts";
+import { type BlobBody, openSnapshot, streamBlobBody, withSnapshot } from "../../../base/index.ts";
 import {
   type BlobOf,
   deleteBlob as deleteBlobRecord,

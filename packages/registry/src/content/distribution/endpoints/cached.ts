@@ -1,10 +1,8 @@
 // Decides which requests use the blob cache. Call it only after the request has found the content's record.
 
 import { type ByteRange, uncountedHeader } from "@sampan/oci/model";
-import { scannedRepositoryOf } from "../../../access/auth/identity.ts";
-import type { BlobBody } from "../../../base/blobs/blobs.ts";
-import type { StoredBlob } from "../../../base/blobs/cache/blocks.ts";
-import type { BlobCache } from "../../../base/blobs/cache/cache.ts";
+import { scannedRepositoryOf } from "../../../access/index.ts";
+import type { BlobBody, BlobCache, StoredBlob } from "../../../base/index.ts";
 import type { FoundBlob } from "../../blobs/blob-links.ts";
 import { mayPush } from "../authorization.ts";
 import type { DistributionContext } from "../context.ts";

@@ -4,11 +4,8 @@
 
 import type { Snapshot } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import type { Identity } from "../../../access/auth/auth.ts";
-import { isAdmin } from "../../../access/auth/permissions/permissions.ts";
-import { reachableProjects } from "../../../access/auth/permissions/visible-projects.ts";
-import type { ProjectName } from "../../../base/core/project-name.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { type Identity, isAdmin, reachableProjects } from "../../../access/index.ts";
+import { type ProjectName, withSnapshot } from "../../../base/index.ts";
 import {
   type FilteredProject,
   filteredNames,

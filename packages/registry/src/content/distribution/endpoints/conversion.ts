@@ -3,9 +3,8 @@
 
 import { ok } from "@sampan/env";
 import { copyOfHeader, parseDigest } from "@sampan/oci/model";
-import { actorOf } from "../../../access/auth/auth.ts";
-import { lineUpForJobNumbers } from "../../../base/jobs/executions.ts";
-import { runTransaction } from "../../../base/meta/outcome.ts";
+import { actorOf } from "../../../access/index.ts";
+import { lineUpForJobNumbers, runTransaction } from "../../../base/index.ts";
 import { requestConversion } from "../../lazy-pull/requests.ts";
 import type { DistributionContext } from "../context.ts";
 import { emptyReply, failureReply, type Reply, tryAgainReply } from "../reply.ts";

@@ -2,8 +2,7 @@
 
 import { IoError } from "@sampan/env";
 import { type Digest, damagedHeader } from "@sampan/oci/model";
-import { projectOf } from "../../../base/core/project-name.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { projectOf, withSnapshot } from "../../../base/index.ts";
 import { hasDamagedPart } from "../../damage/affected-images.store.ts";
 import { listDamagedManifests } from "../../damage/damage.store.ts";
 import type { FoundManifest } from "../../manifests/manifests.ts";

@@ -18,10 +18,8 @@ import {
   storedDigestHeader,
   type Tag,
 } from "@sampan/oci/model";
-import { actorOf, type Need } from "../../../access/auth/auth.ts";
-import { sourceOf } from "../../../access/auth/event-source.ts";
-import { readBlobBody } from "../../../base/blobs/whole-body.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { actorOf, type Need, sourceOf } from "../../../access/index.ts";
+import { readBlobBody, withSnapshot } from "../../../base/index.ts";
 import { quotaAdvice } from "../../lazy-pull/explanations.ts";
 import type { ManifestContent } from "../../manifests/content-records.ts";
 import {

@@ -16,14 +16,15 @@ import {
   tagVersionHeader,
   uncountedHeader,
 } from "@sampan/oci/model";
-import { actorOf } from "../../../access/auth/auth.ts";
-import { sourceOf } from "../../../access/auth/event-source.ts";
-import { scannedRepositoryOf } from "../../../access/auth/identity.ts";
-import { recordingStore } from "../../../base/events/recording-store.ts";
-import { shownAddress } from "../../../base/http/client-address.ts";
-import type { CommitFailure } from "../../../base/meta/outcome.ts";
-import { openSnapshot, withSnapshot } from "../../../base/meta/snapshot.ts";
-import { readConfiguration } from "../../../base/settings/system/configuration.store.ts";
+import { actorOf, scannedRepositoryOf, sourceOf } from "../../../access/index.ts";
+import {
+  type CommitFailure,
+  openSnapshot,
+  readConfiguration,
+  recordingStore,
+  shownAddress,
+  withSnapshot,
+} from "../../../base/index.ts";
 import {
   type ArtifactDeletionFailure,
   deleteArtifact,

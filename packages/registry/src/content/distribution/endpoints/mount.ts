@@ -8,8 +8,8 @@ import {
   parseRepositoryName,
   type RepositoryName,
 } from "@sampan/oci/model";
-import type { Identity } from "../../../access/auth/auth.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import type { Identity } from "../../../access/index.ts";
+import { withSnapshot } from "../../../base/index.ts";
 import { listBlobRepositories, mountBlob } from "../../blobs/blob-links.ts";
 import type { QuotaExcess } from "../../quotas/quota.core.ts";
 import { withReleasedQuota } from "../../repositories/repository-removal.ts";

@@ -1,7 +1,7 @@
 // GET /v2/<name>/_sampan/pieces/<digest>, an extension: the SHA-256 of each piece of a blob (ADR 0048).
 
 import { parseDigest, pieceHashesHeader } from "@sampan/oci/model";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { withSnapshot } from "../../../base/index.ts";
 import { type FoundBlob, findBlob } from "../../blobs/blob-links.ts";
 import { hasPieceHashes } from "../../blobs/piece-hashes.ts";
 import { findKeptLayer } from "../../lazy-pull/kept-layers.store.ts";

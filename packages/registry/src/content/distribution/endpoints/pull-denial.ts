@@ -1,7 +1,7 @@
 // The response to a manifest request that a pull policy denies.
 
 import { manifestMediaTypes } from "@sampan/oci/model";
-import { grants } from "../../../access/auth/identity.ts";
+import { grants } from "../../../access/index.ts";
 import type { DistributionContext } from "../context.ts";
 import type { PullDenial } from "../pull-policy.ts";
 import { failureReply, type Reply } from "../reply.ts";

@@ -2,7 +2,7 @@
 // whose subject is the digest. An unknown subject gives an empty index, never a 404.
 
 import { mediaTypes, parseDigest } from "@sampan/oci/model";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { withSnapshot } from "../../../base/index.ts";
 import { listReferrers, type Referrer } from "../../manifests/referrers.ts";
 import type { DistributionContext } from "../context.ts";
 import { nextLink } from "../links.ts";

@@ -16,7 +16,7 @@ import {
   tagVersionAheadMsMax,
   tagVersionHeader,
 } from "@sampan/oci/model";
-import type { Cause } from "../../../base/core/cause.ts";
+import type { Cause } from "../../../base/index.ts";
 import type { ManifestStat } from "../../manifests/manifests.ts";
 import { agesOf, isOwnWrite } from "../../tags/tag-ages.core.ts";
 import { readTombstoneVersion, seenPushesMax } from "../../tags/tag-versions.ts";

@@ -1,6 +1,6 @@
 // GET /v2/<name>/tags/list (OCI distribution-spec, end-8): lexical order, `n`, `last`, `Link`.
 
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { withSnapshot } from "../../../base/index.ts";
 import { listTagsAndCopies } from "../../tags/lazy-tags.ts";
 import type { DistributionContext } from "../context.ts";
 import { nextLink } from "../links.ts";

@@ -13,12 +13,14 @@ import {
   isDigestAlgorithm,
   parseDigest,
 } from "@sampan/oci/model";
-import { actorOf } from "../../../access/auth/auth.ts";
-import { uploadConflict } from "../../../base/blobs/blobs.ts";
-import { newBlobLocation } from "../../../base/blobs/location.ts";
-import { projectOf } from "../../../base/core/project-name.ts";
-import { clientOf } from "../../../base/http/client-address.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { actorOf } from "../../../access/index.ts";
+import {
+  clientOf,
+  newBlobLocation,
+  projectOf,
+  uploadConflict,
+  withSnapshot,
+} from "../../../base/index.ts";
 import { commitBlob, type FoundBlob } from "../../blobs/blob-links.ts";
 import { readBlobRecord } from "../../damage/damage.store.ts";
 import { quotaAdvice } from "../../lazy-pull/explanations.ts";

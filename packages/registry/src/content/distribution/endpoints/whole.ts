@@ -2,7 +2,7 @@
 // and its bytes exist with the right size. It costs one stat of the file or one HEAD to the object store.
 // If it fails, the client uploads the blob again, which repairs it (uploads/repair.ts).
 
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { withSnapshot } from "../../../base/index.ts";
 import { type BlobOf, type FoundBlob, findBlob } from "../../blobs/blob-links.ts";
 import type { DistributionContext } from "../context.ts";
 

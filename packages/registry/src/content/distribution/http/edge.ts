@@ -6,10 +6,13 @@ import { AssertionError, type Env, errorCode, errorMessage } from "@sampan/env";
 import { type ChunkRelease, createChunkRelease } from "@sampan/env/chunk-release";
 import { MemorySpentError, memoryBudget } from "@sampan/env/memory";
 import { statusTextWith } from "@sampan/oci/model";
-import { isCrossSite } from "../../../base/http/cross-site.ts";
-import type { OriginOf } from "../../../base/http/origin.ts";
-import type { RequestOutcomes } from "../../../base/http/outcomes.ts";
-import { overloadMessage, WriteAdmission } from "../../../base/http/write-admission.ts";
+import {
+  isCrossSite,
+  type OriginOf,
+  overloadMessage,
+  type RequestOutcomes,
+  WriteAdmission,
+} from "../../../base/index.ts";
 import type { Distribution } from "../distribution.ts";
 import type { Match } from "../matcher.ts";
 import type { Reply } from "../reply.ts";

@@ -5,9 +5,7 @@
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http";
 import { type Clock, IoError } from "@sampan/env";
 import type { ChunkRelease } from "@sampan/env/chunk-release";
-import { type NoteUser, noteUserOf } from "../../../base/http/access-log.ts";
-import { clientAddressOf } from "../../../base/http/forwarding.ts";
-import type { OriginOf } from "../../../base/http/origin.ts";
+import { clientAddressOf, type NoteUser, noteUserOf, type OriginOf } from "../../../base/index.ts";
 import type { DistributionRequest, RequestBody, TakeChunk } from "../request.ts";
 import { BodyPace } from "./body-pace.ts";
 import { ReadPause } from "./read-pause.ts";

@@ -6,7 +6,7 @@ import type { ServerResponse } from "node:http";
 import { type Clock, errorCode, errorMessage, IoError } from "@sampan/env";
 import type { MemoryBudget } from "@sampan/env/memory";
 import { CachedReader, FileSender, pacingBytes, sendfileBytesMin } from "@sampan/env/sendfile";
-import type { BlobBody } from "../../../base/blobs/blobs.ts";
+import type { BlobBody } from "../../../base/index.ts";
 import { type Download, largePartBytes, PartWriter, smallPartBytes } from "./body-sender.ts";
 import { SendBuffers } from "./send-buffers.ts";
 

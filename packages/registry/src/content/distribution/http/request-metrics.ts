@@ -1,7 +1,7 @@
 // The request metrics of /v2/. Label sets are cached, one per route and status. Hot path.
 
 import type { Labels, Metrics } from "@sampan/env";
-import type { RequestTotals } from "../../../base/http/request-totals.ts";
+import type { RequestTotals } from "../../../base/index.ts";
 import type { Reply } from "../reply.ts";
 
 export interface RequestMetrics {

@@ -1,6 +1,6 @@
 // Describes a /v2/ request and its reply for base/http/outcomes.ts. Hot path.
 
-import { messageIn, type Step } from "../../../base/http/outcomes.ts";
+import { messageIn, type Step } from "../../../base/index.ts";
 import type { Match } from "../matcher.ts";
 import type { Reply } from "../reply.ts";
 

@@ -7,8 +7,7 @@ import type { ServerResponse } from "node:http";
 import { type Clock, IoError } from "@sampan/env";
 import type { ChunkRelease } from "@sampan/env/chunk-release";
 import type { MemoryBudget, ResizableGrant } from "@sampan/env/memory";
-import type { BlobBody, BlobStream } from "../../../base/blobs/blobs.ts";
-import { streamMemoryBytes } from "../../../base/blobs/body-stream.ts";
+import { type BlobBody, type BlobStream, streamMemoryBytes } from "../../../base/index.ts";
 import { type Download, PartWriter, smallPartBytes } from "./body-sender.ts";
 
 /** This is also the most that Node reads from a socket at once. */

@@ -9,9 +9,8 @@ import {
   parseDigest,
   type RepositoryName,
 } from "@sampan/oci/model";
-import type { Identity } from "../../../access/auth/auth.ts";
-import type { BlobBody } from "../../../base/blobs/blobs.ts";
-import { streamBlobBody } from "../../../base/blobs/body-stream.ts";
+import type { Identity } from "../../../access/index.ts";
+import { type BlobBody, streamBlobBody } from "../../../base/index.ts";
 import type { DistributionContext, RepositoryRoute } from "../context.ts";
 import { dispatch } from "../miss-handler.ts";
 import { type Reply, replyHeader } from "../reply.ts";

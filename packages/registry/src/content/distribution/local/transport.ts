@@ -3,7 +3,7 @@
 import { IoError } from "@sampan/env";
 import type { MemoryBudget } from "@sampan/env/memory";
 import type { HttpClient, HttpRequest, HttpResponse } from "@sampan/oci/remote";
-import { streamBlobBody } from "../../../base/blobs/body-stream.ts";
+import { streamBlobBody } from "../../../base/index.ts";
 import type { Distribution } from "../distribution.ts";
 import { type Reply, replyHeader } from "../reply.ts";
 import type { RequestBody, TakeChunk } from "../request.ts";

@@ -3,10 +3,12 @@
 
 import { type Env, IoError } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { BlobStore } from "../../../base/blobs/blobs.ts";
-import type { ProjectName } from "../../../base/core/project-name.ts";
-import { readAge } from "../../../base/meta/ages/ages.ts";
-import type { CommitFailure } from "../../../base/meta/outcome.ts";
+import {
+  type BlobStore,
+  type CommitFailure,
+  type ProjectName,
+  readAge,
+} from "../../../base/index.ts";
 import type { GrantRefusal, GrantRequest } from "../../quotas/upload-allowance.core.ts";
 import { grantUploadBytes } from "../../quotas/upload-allowance.store.ts";
 import type { Upload } from "../../uploads/uploads.ts";

@@ -4,8 +4,7 @@
 
 import { type Env, IoError } from "@sampan/env";
 import { type MemoryBudget, memoryBudget, type ResizableGrant } from "@sampan/env/memory";
-import type { BlobUpload } from "../../../base/blobs/blobs.ts";
-import type { RequestTotals } from "../../../base/http/request-totals.ts";
+import type { BlobUpload, RequestTotals } from "../../../base/index.ts";
 import { ClientPace } from "../client-pace.ts";
 import type { RequestBody } from "../request.ts";
 import type { PooledBuffer, UploadBuffers } from "../upload-buffers.ts";

@@ -2,10 +2,14 @@
 
 import type { Clock } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { BlobLocation, BlobStore } from "../../../base/blobs/blobs.ts";
-import { Ages, readAge } from "../../../base/meta/ages/ages.ts";
-import { readEpoch } from "../../../base/meta/epoch.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import {
+  Ages,
+  type BlobLocation,
+  type BlobStore,
+  readAge,
+  readEpoch,
+  withSnapshot,
+} from "../../../base/index.ts";
 
 interface Stores {
   readonly store: Store;

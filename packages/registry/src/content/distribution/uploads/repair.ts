@@ -4,8 +4,7 @@
 
 import { errorCode } from "@sampan/env";
 import { type Digest, digestAlgorithm } from "@sampan/oci/model";
-import type { BlobLocation } from "../../../base/blobs/blobs.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { type BlobLocation, withSnapshot } from "../../../base/index.ts";
 import type { FoundBlob } from "../../blobs/blob-links.ts";
 import {
   isSameCopy,

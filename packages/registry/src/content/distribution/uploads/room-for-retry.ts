@@ -2,7 +2,7 @@
 // So a stream that fills the disk is read to its end, to learn how much room its retry needs.
 
 import { errorCode } from "@sampan/env";
-import type { BlobStore, BlobUpload } from "../../../base/blobs/blobs.ts";
+import type { BlobStore, BlobUpload } from "../../../base/index.ts";
 import type { RequestBody, TakeChunk } from "../request.ts";
 
 /** Runs `receive`, which must append all of `body` to the empty `file`. A refusal is still thrown. */

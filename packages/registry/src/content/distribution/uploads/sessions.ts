@@ -4,7 +4,7 @@
 
 import { assert, type Env } from "@sampan/env";
 import type { Digest, DigestAlgorithm } from "@sampan/oci/model";
-import type { BlobLocation } from "../../../base/blobs/blobs.ts";
+import type { BlobLocation } from "../../../base/index.ts";
 import type { HashPool, StreamHash } from "./hash-pool.ts";
 
 /** The limit of hashes that wait for an upload's next request. The longest idle is evicted. */

@@ -15,7 +15,7 @@ import {
   type BlobStore,
   type BlobUpload,
   uploadConflict,
-} from "../../../base/blobs/blobs.ts";
+} from "../../../base/index.ts";
 import { changeStagedUpload, type StagedChange, type Upload } from "../../uploads/uploads.ts";
 
 /** The limit of the bytes in an upload's record. Nearly every image config is smaller. */

@@ -4,7 +4,7 @@
 import { open } from "node:fs/promises";
 import { assert, IoError } from "@sampan/env";
 import { createDigester, type Digest, type DigestAlgorithm } from "@sampan/oci/model";
-import type { BlobBody } from "../../../base/blobs/blobs.ts";
+import type { BlobBody } from "../../../base/index.ts";
 import { bufferBytesMax, type UploadBuffers } from "../upload-buffers.ts";
 import type { HashPool } from "./hash-pool.ts";
 

@@ -4,11 +4,15 @@
 
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { BlobLocation, BlobStore } from "../../../base/blobs/blobs.ts";
-import { readAge } from "../../../base/meta/ages/ages.ts";
-import { type Loop, loop } from "../../../base/meta/loop.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
-import { isReadOnly } from "../../../base/settings/system/configuration.store.ts";
+import {
+  type BlobLocation,
+  type BlobStore,
+  isReadOnly,
+  type Loop,
+  loop,
+  readAge,
+  withSnapshot,
+} from "../../../base/index.ts";
 import { findLocations } from "../../blobs/locations.ts";
 import type { Reclaimable } from "../../damage/reclaimable.ts";
 import { listUploadsOlder, type Upload, type UploadPage } from "../../uploads/uploads.ts";

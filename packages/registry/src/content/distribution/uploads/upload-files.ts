@@ -10,8 +10,8 @@ import {
   type BlobStore,
   type BlobUpload,
   uploadConflict,
-} from "../../../base/blobs/blobs.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
+  withSnapshot,
+} from "../../../base/index.ts";
 import { findLocations } from "../../blobs/locations.ts";
 import { deleteUpload, findUpload, type Upload } from "../../uploads/uploads.ts";
 import type { UploadBuffers } from "../upload-buffers.ts";

@@ -7,11 +7,14 @@
 import { createHash } from "node:crypto";
 import type { Range, Reader, Transaction } from "@sampan/kv/txn";
 import type { RepositoryName, Tag } from "@sampan/oci/model";
-import type { Cause } from "../../../base/core/cause.ts";
-import { projectOf } from "../../../base/core/project-name.ts";
-import { readable } from "../../../base/meta/record-bytes.ts";
-import { hasRows, rowsIn } from "../../../base/meta/table-scans.ts";
-import { findProject } from "../../../base/settings/projects/projects.store.ts";
+import {
+  type Cause,
+  findProject,
+  hasRows,
+  projectOf,
+  readable,
+  rowsIn,
+} from "../../../base/index.ts";
 import type { ManifestOf } from "../../manifests/manifest-records.ts";
 import { manifestLinks } from "../../manifests/manifest-records.ts";
 import { repositoryDescriptions } from "../../repositories/repositories.ts";

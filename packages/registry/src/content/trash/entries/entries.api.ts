@@ -4,32 +4,39 @@ import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Snapshot } from "@sampan/kv/txn";
 import { parseDigest, parseRepositoryName, parseTag } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
-import { failed } from "../../../access/api/failure.ts";
-import { listedMax, type PageQuery, pagedReply, pageQuery } from "../../../access/api/paging.ts";
-import type { ApiReply, ApiRequest, Context, ListReply } from "../../../access/api/route.ts";
 import {
+  type ApiReply,
+  type ApiRequest,
+  type Context,
+  failed,
+  type ListReply,
+  listedMax,
+  type PageQuery,
+  pagedReply,
+  pageQuery,
   projectIn,
   projectParams,
+  type ReachableProject,
   reachedIn,
   read,
   reply,
   route,
-} from "../../../access/api/route.ts";
-import type { ReachableProject } from "../../../access/auth/permissions/visible-projects.ts";
-import { Ages } from "../../../base/meta/ages/ages.ts";
-import { readable } from "../../../base/meta/record-bytes.ts";
-import { arrayOf, pathParams } from "../../../base/schema/api.ts";
-import { changeCauseOf } from "../../../base/schema/tag-history.ts";
-import { isoTime } from "../../../base/schema/time.ts";
+} from "../../../access/index.ts";
 import {
+  Ages,
   type ApiTrashEntry,
   type ApiTrashFilter,
+  arrayOf,
+  changeCauseOf,
+  isoTime,
+  type Project,
+  pathParams,
   purgedSchema,
+  readable,
   trashEntrySchema,
   trashFilterSchema,
   trashItemsMax,
-} from "../../../base/schema/trash.ts";
-import type { Project } from "../../../base/settings/projects/projects.store.ts";
+} from "../../../base/index.ts";
 import { findLabels } from "../../labels/labels.store.ts";
 import { manifestLinks } from "../../manifests/manifest-records.ts";
 import { keptMsOf, periodStartMs, readMinAgeMs, readTrashPeriod } from "../period/period.store.ts";

@@ -6,7 +6,7 @@
 
 import type { Key, Range, Timestamp } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { bytes, under } from "../../../base/meta/keys.ts";
+import { bytes, under } from "../../../base/index.ts";
 import { referenceRows } from "../../references.ts";
 
 export interface EntryOf {

@@ -3,19 +3,18 @@
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
-import { authorize } from "../../../access/api/authorization.ts";
-import { commitFailed, failed } from "../../../access/api/failure.ts";
 import {
   type ApiReply,
   type ApiRequest,
+  actorOf,
+  authorize,
   type Context,
+  commitFailed,
+  failed,
   projectIn,
   reply,
-} from "../../../access/api/route.ts";
-import { actorOf } from "../../../access/auth/identity.ts";
-import { isUnreadable } from "../../../base/meta/record-bytes.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
-import type { ApiPurged } from "../../../base/schema/index.ts";
+} from "../../../access/index.ts";
+import { type ApiPurged, isUnreadable, withSnapshot } from "../../../base/index.ts";
 import { resumeDeletion } from "../../artifacts/deletion/artifact-removal.store.ts";
 import { listPendingDeletions } from "../../artifacts/deletion/pending-deletions.store.ts";
 import { blobLinks } from "../../references.ts";

@@ -3,14 +3,20 @@
 import { ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import type { ProjectIdentity, ProjectName } from "../../../base/core/project-name.ts";
-import { createOutbox } from "../../../base/events/outbox.ts";
-import { type CommitFailure, runTransaction } from "../../../base/meta/outcome.ts";
-import { isUnreadable } from "../../../base/meta/record-bytes.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
-import { type ApiHeldBlob, type ApiPurged, trashItemsMax } from "../../../base/schema/trash.ts";
-import { keptProjects } from "../../../base/settings/projects/deleted-projects.store.ts";
-import { findProjectById } from "../../../base/settings/projects/projects.store.ts";
+import {
+  type ApiHeldBlob,
+  type ApiPurged,
+  type CommitFailure,
+  createOutbox,
+  findProjectById,
+  isUnreadable,
+  keptProjects,
+  type ProjectIdentity,
+  type ProjectName,
+  runTransaction,
+  trashItemsMax,
+  withSnapshot,
+} from "../../../base/index.ts";
 import { listBlobRepositories } from "../../blobs/blob-links.ts";
 import {
   hasLeases,

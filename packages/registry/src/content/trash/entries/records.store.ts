@@ -5,19 +5,23 @@
 import { IoError } from "@sampan/env";
 import type { Entry, Key, Range, Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import { byUser, type Cause } from "../../../base/core/cause.ts";
 import {
+  byUser,
+  type Cause,
   digest,
+  empty,
   fields,
+  json,
   type KeyFormat,
+  readable,
   rising,
+  rowsIn,
+  table,
   tag,
   text,
   u32,
-} from "../../../base/meta/key-formats.ts";
-import { readable } from "../../../base/meta/record-bytes.ts";
-import { empty, json, table, type ValueFormat } from "../../../base/meta/table.ts";
-import { rowsIn } from "../../../base/meta/table-scans.ts";
+  type ValueFormat,
+} from "../../../base/index.ts";
 import type { SbomRecord } from "../../assessments/sbom-types.core.ts";
 import type { CopyOrigin } from "../../manifests/lazy-copies.ts";
 import type { ManifestRecord } from "../../manifests/manifest-records.ts";

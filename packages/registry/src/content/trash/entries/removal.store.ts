@@ -3,11 +3,14 @@
 
 import { ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
-import { type CommitFailure, runTransaction } from "../../../base/meta/outcome.ts";
-import { readable } from "../../../base/meta/record-bytes.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
-import { rowsIn } from "../../../base/meta/table-scans.ts";
-import { findProjectById } from "../../../base/settings/projects/projects.store.ts";
+import {
+  type CommitFailure,
+  findProjectById,
+  readable,
+  rowsIn,
+  runTransaction,
+  withSnapshot,
+} from "../../../base/index.ts";
 import { repositoryDeletions } from "../../gc/tables.ts";
 import { addWork, type WorkItem } from "../../gc/work-queue.ts";
 import { type EntryOf, holdKeys } from "./keys.store.ts";

@@ -2,14 +2,16 @@
 
 import type { Key, Range, Reader } from "@sampan/kv/txn";
 import type { Digest, Tag } from "@sampan/oci/model";
-import type { CauseType } from "../../../base/core/cause.ts";
-import type { RepositoryFilter } from "../../../base/core/repository-limit.ts";
-import { text } from "../../../base/meta/key-formats.ts";
-import { keyAfter } from "../../../base/meta/keys.ts";
-import { ignoreUnreadable } from "../../../base/meta/record-bytes.ts";
-import { scanPages } from "../../../base/meta/scan-pages.ts";
-import { oneSnapshot } from "../../../base/meta/snapshot.ts";
-import { rowsIn } from "../../../base/meta/table-scans.ts";
+import {
+  type CauseType,
+  ignoreUnreadable,
+  keyAfter,
+  oneSnapshot,
+  type RepositoryFilter,
+  rowsIn,
+  scanPages,
+  text,
+} from "../../../base/index.ts";
 import { type EntryOf, idIn, startingWith } from "./keys.store.ts";
 import {
   entriesByAge,

@@ -4,10 +4,7 @@
 import { IoError } from "@sampan/env";
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import { readBatch } from "../../../base/meta/batch.ts";
-import { getGroups } from "../../../base/meta/groups.ts";
-import { isUnreadable, readable } from "../../../base/meta/record-bytes.ts";
-import { empty } from "../../../base/meta/table.ts";
+import { empty, getGroups, isUnreadable, readable, readBatch } from "../../../base/index.ts";
 import { sbomRecords } from "../../assessments/sbom-records.store.ts";
 import { scanRecords } from "../../assessments/scan-records.store.ts";
 import { heldBlobs } from "../../blobs/manifest-blobs.ts";

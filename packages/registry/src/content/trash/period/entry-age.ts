@@ -2,8 +2,7 @@
 
 import { type Clock, trustedTime } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { isFuture, readAge } from "../../../base/meta/ages/ages.ts";
-import { millisecondsOf } from "../../../base/meta/snapshot.ts";
+import { isFuture, millisecondsOf, readAge } from "../../../base/index.ts";
 import { deletedMsIn, startTsIn } from "../entries/keys.store.ts";
 import { keptSince, type TrashPeriod } from "./period.store.ts";
 

@@ -1,8 +1,13 @@
 // A shorter period purges entries, so setting one needs the permission of a purge.
 
-import { authorize } from "../../../access/api/authorization.ts";
-import { failed } from "../../../access/api/failure.ts";
-import { type ApiRequest, type Context, projectIn, read } from "../../../access/api/route.ts";
+import {
+  type ApiRequest,
+  authorize,
+  type Context,
+  failed,
+  projectIn,
+  read,
+} from "../../../access/index.ts";
 import { purgeAccess } from "../entries/permanent.api.ts";
 import { keptMsOf, readTrashPeriod } from "./period.store.ts";
 

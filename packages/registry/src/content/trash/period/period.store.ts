@@ -8,18 +8,19 @@
 import { ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import {
+  type Ages,
+  type CommitFailure,
   defaultTrashPeriodMs,
+  ignoreUnreadable,
+  millisecondsOf,
+  type Project,
   parseTrashPeriod,
+  readConfiguration,
+  runTransaction,
+  setting,
+  type TrashPeriodSource,
   trashPeriodMsMax,
-} from "../../../base/core/trash-period.ts";
-import type { Ages } from "../../../base/meta/ages/ages.ts";
-import { type CommitFailure, runTransaction } from "../../../base/meta/outcome.ts";
-import { ignoreUnreadable } from "../../../base/meta/record-bytes.ts";
-import { millisecondsOf } from "../../../base/meta/snapshot.ts";
-import { setting } from "../../../base/meta/table.ts";
-import type { TrashPeriodSource } from "../../../base/schema/trash-status.ts";
-import type { Project } from "../../../base/settings/projects/projects.store.ts";
-import { readConfiguration } from "../../../base/settings/system/configuration.store.ts";
+} from "../../../base/index.ts";
 
 export interface TrashSettings {
   /** 0 turns the bin off, and null selects the default. */

@@ -2,9 +2,13 @@
 // uploads wait for it. No upload may take the margin, which the embedded store needs to record deletions.
 
 import { type Env, errorMessage, IoError } from "@sampan/env";
-import type { BlobSpace, BlobStore, BlobUpload } from "../../../base/blobs/blobs.ts";
-import { overriding } from "../../../base/blobs/overriding.ts";
-import { isStoreFailure } from "../../../base/meta/outcome.ts";
+import {
+  type BlobSpace,
+  type BlobStore,
+  type BlobUpload,
+  isStoreFailure,
+  overriding,
+} from "../../../base/index.ts";
 import { createEviction, type SpaceDeps, type SpaceGoal } from "./eviction.ts";
 
 const MiB = 1024 * 1024;

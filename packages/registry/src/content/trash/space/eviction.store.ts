@@ -1,9 +1,7 @@
 // What eviction reads and writes.
 
 import type { Key, Reader, Timestamp } from "@sampan/kv/txn";
-import { single } from "../../../base/meta/key-formats.ts";
-import { table } from "../../../base/meta/table.ts";
-import { plainText } from "../../../base/meta/value-formats.ts";
+import { plainText, single, table } from "../../../base/index.ts";
 import { type CollectionStage, listWork, type WorkRow, workQueue } from "../../gc/work-queue.ts";
 import type { EntryOf } from "../entries/keys.store.ts";
 import { entriesByAge } from "../entries/records.store.ts";

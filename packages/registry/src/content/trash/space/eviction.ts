@@ -4,11 +4,14 @@
 import type { Env } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
 import { type Reader, type Store, transactionGoneMs } from "@sampan/kv/txn";
-import type { BlobStore } from "../../../base/blobs/blobs.ts";
-import { isPaused } from "../../../base/jobs/queues.ts";
-import { currentTimestamp, withSnapshot } from "../../../base/meta/snapshot.ts";
-import { findProjectById } from "../../../base/settings/projects/projects.store.ts";
-import { readConfiguration } from "../../../base/settings/system/configuration.store.ts";
+import {
+  type BlobStore,
+  currentTimestamp,
+  findProjectById,
+  isPaused,
+  readConfiguration,
+  withSnapshot,
+} from "../../../base/index.ts";
 import type { ListReclaimable, Reclaimable } from "../../damage/reclaimable.ts";
 import { listHolds } from "../../gc/backup-holds.ts";
 import { garbageCollection } from "../../gc/collect.job.ts";

@@ -1,7 +1,7 @@
 // Checks that a full disk cannot purge the latest deletions.
 
 import type { HealthCheck } from "@sampan/env/health";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { withSnapshot } from "../../../base/index.ts";
 import { readMinAgeMs } from "../period/period.store.ts";
 import type { SpaceDeps } from "./eviction.ts";
 

@@ -3,8 +3,7 @@
 import { type Env, errorMessage, skewMsMax } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import { isUnreadable } from "../../../base/meta/record-bytes.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { isUnreadable, withSnapshot } from "../../../base/index.ts";
 import { readBlobUses } from "../../blobs/blob-uses.ts";
 import { locateBlobs } from "../../manifests/batch-lookups.ts";
 import { type EntryOf, idPrefixAt } from "../entries/keys.store.ts";

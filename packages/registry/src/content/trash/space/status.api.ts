@@ -1,10 +1,21 @@
 // The routes that report the period and the size of a recycle bin.
 
-import type { ApiReply, ApiRequest, Context } from "../../../access/api/route.ts";
-import { projectParams, read, reply, route } from "../../../access/api/route.ts";
-import { formatTrashPeriod } from "../../../base/core/trash-period.ts";
-import type { ApiTrashPeriod, ApiTrashStatus } from "../../../base/schema/index.ts";
-import { trashPeriodSchema, trashStatusSchema } from "../../../base/schema/index.ts";
+import {
+  type ApiReply,
+  type ApiRequest,
+  type Context,
+  projectParams,
+  read,
+  reply,
+  route,
+} from "../../../access/index.ts";
+import {
+  type ApiTrashPeriod,
+  type ApiTrashStatus,
+  formatTrashPeriod,
+  trashPeriodSchema,
+  trashStatusSchema,
+} from "../../../base/index.ts";
 import { readMinAgeMs, readTrashPeriod } from "../period/period.store.ts";
 import type { ReadUsage } from "./usage-cache.ts";
 

@@ -1,8 +1,7 @@
 // Measures the disk space that the unfinished uploads of all processes take.
 
 import type { Store } from "@sampan/kv/txn";
-import type { BlobStore } from "../../../base/blobs/blobs.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { type BlobStore, withSnapshot } from "../../../base/index.ts";
 import { listUploadsOlder, type UploadPage } from "../../uploads/uploads.ts";
 
 const uploadsPage = 256;

@@ -1,7 +1,7 @@
 // The background loops that bound the recycle bin in space, and report its size.
 
 import type { Env } from "@sampan/env";
-import { loop } from "../../../base/meta/loop.ts";
+import { loop } from "../../../base/index.ts";
 import type { DiskGuard } from "./disk-guard.ts";
 import type { ReadUsage } from "./usage-cache.ts";
 

@@ -5,8 +5,7 @@ import { type Env, errorMessage } from "@sampan/env";
 import { Mutex, sleepUnlessAborted } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Store } from "@sampan/kv/txn";
-import { readHead } from "../../../base/events/log.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { readHead, withSnapshot } from "../../../base/index.ts";
 import { entriesRange } from "../entries/records.store.ts";
 import { measure, noUsage, type Usage } from "./usage.store.ts";
 

@@ -3,9 +3,7 @@
 
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import { ignoreUnreadable } from "../../../base/meta/record-bytes.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
-import { hasRows, rowsIn } from "../../../base/meta/table-scans.ts";
+import { hasRows, ignoreUnreadable, rowsIn, withSnapshot } from "../../../base/index.ts";
 import { locateBlobs } from "../../manifests/batch-lookups.ts";
 import { referenceRows } from "../../references.ts";
 import {

@@ -2,7 +2,7 @@
 // log shows that a secret changed.
 
 import { isObject } from "@sampan/env/parse";
-import type { FieldChange } from "../../../base/events/event.ts";
+import type { FieldChange } from "../../../base/index.ts";
 import { depthMax, hidden, isSecretField, withoutSecrets } from "./redaction.ts";
 
 /** Further changes of one event are only counted. */

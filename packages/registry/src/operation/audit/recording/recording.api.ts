@@ -4,24 +4,28 @@
 import { errorMessage, ok } from "@sampan/env";
 import { isObject } from "@sampan/env/parse";
 import type { Reader } from "@sampan/kv/txn";
-import type {
-  AnyReply,
-  ApiRequest,
-  ReadState,
-  Route,
-  RouteCall,
-} from "../../../access/api/route.ts";
-import { sourceOf } from "../../../access/auth/event-source.ts";
-import { actorOf } from "../../../access/auth/identity.ts";
-import { sessionIn, nameOf as sessionName } from "../../../access/auth/sessions.ts";
-import { sessionSource } from "../../../access/logins/sessions.store.ts";
-import { auditTermsOf } from "../../../base/events/audit-terms.ts";
-import type { EventSource, OutboxEvent } from "../../../base/events/event.ts";
-import { projectOfEvent } from "../../../base/events/event-index.ts";
-import { addEvents } from "../../../base/events/outbox.ts";
-import { recordingStore } from "../../../base/events/recording-store.ts";
-import { runTransaction } from "../../../base/meta/outcome.ts";
-import { apiBase } from "../../../base/schema/index.ts";
+import {
+  type AnyReply,
+  type ApiRequest,
+  actorOf,
+  type ReadState,
+  type Route,
+  type RouteCall,
+  sessionIn,
+  nameOf as sessionName,
+  sessionSource,
+  sourceOf,
+} from "../../../access/index.ts";
+import {
+  addEvents,
+  apiBase,
+  auditTermsOf,
+  type EventSource,
+  type OutboxEvent,
+  projectOfEvent,
+  recordingStore,
+  runTransaction,
+} from "../../../base/index.ts";
 import { changesBetween, truncate } from "./changes.ts";
 import { hidden, isSecretField } from "./redaction.ts";
 

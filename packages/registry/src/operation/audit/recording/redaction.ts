@@ -2,8 +2,7 @@
 // added later cannot leak.
 
 import { redact } from "@sampan/env/health";
-import { findProjectSetting } from "../../../base/schema/project-settings.ts";
-import { configurationItems } from "../../../base/settings/system/configuration.core.ts";
+import { configurationItems, findProjectSetting } from "../../../base/index.ts";
 
 export const hidden = "[hidden]";
 /** Values that are nested more deeply are hidden. */

@@ -8,13 +8,15 @@
 import { IoError } from "@sampan/env";
 import { type Transaction, transactionKeysMax } from "@sampan/kv/txn";
 import { computeDigest, digestAlgorithm, parseManifest } from "@sampan/oci/model";
-import type { BlobLocation, BlobStore } from "../../../base/blobs/blobs.ts";
-import { readBlobBody } from "../../../base/blobs/whole-body.ts";
-import { trackOptionalBlobs } from "../../../content/blobs/optional-blobs.ts";
-import { migrationQueue } from "../../../content/gc/tables.ts";
-import { manifestOutlines, outlineOf } from "../../../content/manifests/content-records.ts";
-import { manifestLinks } from "../../../content/manifests/manifest-records.ts";
-import { findManifest } from "../../../content/manifests/manifests.ts";
+import { type BlobLocation, type BlobStore, readBlobBody } from "../../../base/index.ts";
+import {
+  findManifest,
+  manifestLinks,
+  manifestOutlines,
+  migrationQueue,
+  outlineOf,
+  trackOptionalBlobs,
+} from "../../../content/index.ts";
 import type { UpgradeStep, UpgradeStepDeps } from "./step.store.ts";
 
 /** Each may have 256 KiB to read and parse, within the time limit of one transaction. */

@@ -1,7 +1,7 @@
 // One step of an upgrade of the stored format. upgrade.store.ts runs it on each row of a range.
 
 import type { Range, Transaction } from "@sampan/kv/txn";
-import type { BlobStore } from "../../../base/blobs/blobs.ts";
+import type { BlobStore } from "../../../base/index.ts";
 
 export interface UpgradeStep {
   /** The format that lacks what the step writes. */

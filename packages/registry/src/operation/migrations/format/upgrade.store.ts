@@ -12,26 +12,31 @@ import type { Result } from "@sampan/env";
 import { ok } from "@sampan/env";
 import type { Range, Store, Transaction } from "@sampan/kv/txn";
 import { transactionKeysMax } from "@sampan/kv/txn";
-import { userRecords } from "../../../access/users/tables.store.ts";
-import { putLookAlikeKeys, putUserNumber } from "../../../access/users/users.store.ts";
-import type { BlobStore } from "../../../base/blobs/blobs.ts";
-import { indexEvent } from "../../../base/events/event-index.ts";
-import { readEntry } from "../../../base/events/log.ts";
-import { loggedEvents } from "../../../base/events/tables.ts";
-import { formatRecord, formatVersion } from "../../../base/meta/format.ts";
-import { keyAfter } from "../../../base/meta/keys.ts";
-import type { CommitFailure } from "../../../base/meta/outcome.ts";
-import { runTransaction } from "../../../base/meta/outcome.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
-import { putIsPublic } from "../../../base/settings/projects/projects.store.ts";
-import { projectRecords } from "../../../base/settings/projects/tables.store.ts";
-import { isSignatureTag } from "../../../content/artifacts/accessories/accessories.store.ts";
-import { isListed } from "../../../content/manifests/artifact-visibility.ts";
-import { manifestOutlines } from "../../../content/manifests/content-records.ts";
-import { describeManifest, manifestLinks } from "../../../content/manifests/manifest-records.ts";
-import { putPushTime } from "../../../content/manifests/push-times.ts";
-import { pullTimes } from "../../../content/pulls/tables.store.ts";
-import { listTagsOf } from "../../../content/tags/tags.ts";
+import { putLookAlikeKeys, putUserNumber, userRecords } from "../../../access/index.ts";
+import {
+  type BlobStore,
+  type CommitFailure,
+  formatRecord,
+  formatVersion,
+  indexEvent,
+  keyAfter,
+  loggedEvents,
+  projectRecords,
+  putIsPublic,
+  readEntry,
+  runTransaction,
+  withSnapshot,
+} from "../../../base/index.ts";
+import {
+  describeManifest,
+  isListed,
+  isSignatureTag,
+  listTagsOf,
+  manifestLinks,
+  manifestOutlines,
+  pullTimes,
+  putPushTime,
+} from "../../../content/index.ts";
 import { optionalBlobSteps } from "./optional-blobs.store.ts";
 import type { UpgradeStep } from "./step.store.ts";
 

@@ -2,12 +2,15 @@
 
 import { AssertionError, type Env, errorMessage } from "@sampan/env";
 import { unlessAborted } from "@sampan/env/async";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
-import { listUsingRepositories } from "../../../content/damage/references.store.ts";
-import type { RepairSource, WantedContent } from "../../../content/damage/repair-source.ts";
-import { replaceContent } from "../../../content/damage/replacement.ts";
-import type { StoredRecord } from "../../../content/damage/stored.store.ts";
-import type { VerificationDeps } from "../../../content/damage/verification.ts";
+import { withSnapshot } from "../../../base/index.ts";
+import {
+  listUsingRepositories,
+  type RepairSource,
+  replaceContent,
+  type StoredRecord,
+  type VerificationDeps,
+  type WantedContent,
+} from "../../../content/index.ts";
 
 export interface RepairDeps extends VerificationDeps {
   readonly env: Env;

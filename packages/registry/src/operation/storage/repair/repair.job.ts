@@ -2,16 +2,14 @@
 // each may reach other sources. They work in random order, so they rarely fetch the same content.
 
 import { Semaphore, unlessAborted } from "@sampan/env/async";
-import { type Fail, type Loop, loop } from "../../../base/meta/loop.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
-import { isReadOnly } from "../../../base/settings/system/configuration.store.ts";
-import { mayRepair } from "../../../content/damage/references.store.ts";
+import { type Fail, isReadOnly, type Loop, loop, withSnapshot } from "../../../base/index.ts";
 import {
   listDamaged,
+  mayRepair,
   readStored,
   type StoredRecord,
-} from "../../../content/damage/stored.store.ts";
-import { verifyStored } from "../../../content/damage/verification.ts";
+  verifyStored,
+} from "../../../content/index.ts";
 import { attemptRepair, type RepairDeps, shuffled } from "./attempt.ts";
 import { RepairRetries } from "./retries.core.ts";
 

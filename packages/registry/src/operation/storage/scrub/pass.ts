@@ -1,12 +1,14 @@
 // Continues a pass of the scrub: one task verifies the records in order, and another saves its position.
 
 import { RateLimiter, unlessAborted } from "@sampan/env/async";
-import { streamBlobBody } from "../../../base/blobs/body-stream.ts";
-import { whileRenewing } from "../../../base/meta/leases.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
-import { listStored, type StoredRecord } from "../../../content/damage/stored.store.ts";
-import { addSuspects } from "../../../content/damage/suspects.store.ts";
-import { type VerificationDeps, verifyStored } from "../../../content/damage/verification.ts";
+import { streamBlobBody, whileRenewing, withSnapshot } from "../../../base/index.ts";
+import {
+  addSuspects,
+  listStored,
+  type StoredRecord,
+  type VerificationDeps,
+  verifyStored,
+} from "../../../content/index.ts";
 import { currentPass, type Pass, plan, type ScrubSettings, withProgress } from "./scrub.core.ts";
 import { changeScrub, type ScrubRecordDeps } from "./scrub.store.ts";
 

@@ -1,8 +1,7 @@
 // Shows and starts the scrub.
 
-import { type ApiReply, reply, route } from "../../../access/api/route.ts";
-import { type ApiScrub, scrubSchema } from "../../../base/schema/index.ts";
-import { isoTime } from "../../../base/schema/time.ts";
+import { type ApiReply, reply, route } from "../../../access/index.ts";
+import { type ApiScrub, isoTime, scrubSchema } from "../../../base/index.ts";
 import { currentPass, nextStartMs, type Pass } from "./scrub.core.ts";
 import { readScrub, requestScrub, type ScrubRecordDeps } from "./scrub.store.ts";
 

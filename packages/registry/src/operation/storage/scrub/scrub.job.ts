@@ -1,8 +1,7 @@
 // Decides when this registry scrubs. One registry at a time holds the scrub, and another takes over when
 // it has seen no save for a minute. That only avoids repeated work: checking content twice does no harm.
 
-import { LeaseWatch } from "../../../base/meta/leases.ts";
-import { type Loop, loop } from "../../../base/meta/loop.ts";
+import { LeaseWatch, type Loop, loop } from "../../../base/index.ts";
 import { continuePass, type ScrubDeps } from "./pass.ts";
 import { currentPass, plan, type ScrubState } from "./scrub.core.ts";
 import { changeScrub, readScrub } from "./scrub.store.ts";

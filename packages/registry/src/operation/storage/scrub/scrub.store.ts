@@ -2,17 +2,19 @@
 
 import { assert, type Env, IoError, ok } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
-import type { BlobStore } from "../../../base/blobs/blobs.ts";
-import { firstEpoch, readEpoch } from "../../../base/meta/epoch.ts";
-import { single } from "../../../base/meta/key-formats.ts";
-import { runTransaction } from "../../../base/meta/outcome.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
-import { json, table } from "../../../base/meta/table.ts";
-import { readConfiguration } from "../../../base/settings/system/configuration.store.ts";
 import {
+  type BlobStore,
+  firstEpoch,
+  json,
   parseScrubInterval,
   parseScrubRate,
-} from "../../../base/settings/values/scrub-values.core.ts";
+  readConfiguration,
+  readEpoch,
+  runTransaction,
+  single,
+  table,
+  withSnapshot,
+} from "../../../base/index.ts";
 import type { ScrubState, Situation } from "./scrub.core.ts";
 import { initialState, newPass } from "./scrub.core.ts";
 

@@ -1,17 +1,16 @@
 // Plans the undoing of an execution, or of the deletion of repositories.
 
 import type { Reader } from "@sampan/kv/txn";
-import type { Cause } from "../../../base/core/cause.ts";
+import { type Cause, findProjectById, listProjects, type Project } from "../../../base/index.ts";
 import {
-  findProjectById,
-  listProjects,
-  type Project,
-} from "../../../base/settings/projects/projects.store.ts";
-import { listExecutionTags } from "../../../content/tag-history/plans.store.ts";
-import { subjectOfTag } from "../../../content/tags/accessory-tags.ts";
-import { entriesByPath, repositoryOf } from "../../../content/trash/entries/records.store.ts";
-import { entriesOf, findNewestEntry } from "../../../content/trash/entries/search.store.ts";
-import { undoneDeletions } from "../../../content/trash/restored.store.ts";
+  entriesByPath,
+  entriesOf,
+  findNewestEntry,
+  listExecutionTags,
+  repositoryOf,
+  subjectOfTag,
+  undoneDeletions,
+} from "../../../content/index.ts";
 import {
   allOf,
   conflictStep,

@@ -1,14 +1,15 @@
 // Lists the steps of a selection, and sums up steps that are planned or done.
 
 import type { Reader, Snapshot } from "@sampan/kv/txn";
-import { ignoreUnreadable } from "../../../base/meta/record-bytes.ts";
 import {
   type ApiRestoreCounts,
   type ApiRestorePlan,
   type ApiRestoreStep,
+  findProjectById,
+  ignoreUnreadable,
+  type Project,
   restoreItemsMax,
-} from "../../../base/schema/restore.ts";
-import { findProjectById, type Project } from "../../../base/settings/projects/projects.store.ts";
+} from "../../../base/index.ts";
 import { findSource } from "../restore/entry-writes.store.ts";
 import { describeFailure } from "../restore/failure.ts";
 import type { Restoration } from "../restore/restoration.store.ts";

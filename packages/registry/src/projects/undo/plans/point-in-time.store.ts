@@ -4,22 +4,27 @@
 
 import type { Reader, Snapshot } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import type { Project } from "../../../base/settings/projects/projects.store.ts";
-import { listCandidates } from "../../../content/artifacts/candidates/candidates.store.ts";
-import { manifestName } from "../../../content/gc/untagged.store.ts";
-import { manifestOutlines } from "../../../content/manifests/content-records.ts";
-import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
-import { findListedManifest } from "../../../content/manifests/manifests.ts";
-import { lastArrivalMs, wasPresentAt } from "../../../content/manifests/presence.ts";
-import { lastPushMs } from "../../../content/manifests/repeated-pushes.ts";
-import { listRepositoryNames } from "../../../content/repositories/repositories.ts";
-import { listTagsAt, type TagAt } from "../../../content/tag-history/plans.store.ts";
-import { subjectOfTag } from "../../../content/tags/accessory-tags.ts";
-import { pathOf } from "../../../content/trash/entries/keys.store.ts";
-import { entryTags, repositoryOf } from "../../../content/trash/entries/records.store.ts";
-import { entriesOf } from "../../../content/trash/entries/search.store.ts";
-import { readTrashPeriod } from "../../../content/trash/period/period.store.ts";
-import { restoredArtifacts } from "../../../content/trash/restored.store.ts";
+import type { Project } from "../../../base/index.ts";
+import {
+  entriesOf,
+  entryTags,
+  findListedManifest,
+  lastArrivalMs,
+  lastPushMs,
+  listCandidates,
+  listRepositoryNames,
+  listTagsAt,
+  type ManifestOf,
+  manifestName,
+  manifestOutlines,
+  pathOf,
+  readTrashPeriod,
+  repositoryOf,
+  restoredArtifacts,
+  subjectOfTag,
+  type TagAt,
+  wasPresentAt,
+} from "../../../content/index.ts";
 import { findSource } from "../restore/entry-writes.store.ts";
 import {
   allOf,

@@ -1,11 +1,11 @@
 // Restore jobs in the shared queue. The vendor's ID is that of the project, or 0 for all projects.
 
-import type { ExecutionRequest } from "../../../base/jobs/executions.ts";
 import type {
   ApiRestoreCounts,
   ApiRestoreJob,
   ApiRestoreRequest,
-} from "../../../base/schema/restore.ts";
+  ExecutionRequest,
+} from "../../../base/index.ts";
 import type { Selection } from "./steps.store.ts";
 
 export const restoreJob = "RESTORE";

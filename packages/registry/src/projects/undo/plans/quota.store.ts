@@ -3,18 +3,20 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import type { ProjectName } from "../../../base/core/project-name.ts";
-import { ignoreUnreadable } from "../../../base/meta/record-bytes.ts";
-import { rowsIn } from "../../../base/meta/table-scans.ts";
-import { planDeletion } from "../../../content/artifacts/deletion/dependants.store.ts";
-import { manifestName } from "../../../content/gc/untagged.store.ts";
-import { locateBlobs } from "../../../content/manifests/batch-lookups.ts";
-import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
-import { unlimitedBytes } from "../../../content/quotas/quota.core.ts";
-import { isNamedIn, type Named } from "../../../content/quotas/quota-charge.store.ts";
-import { readPrepaidBytes } from "../../../content/quotas/quota-reservations.store.ts";
-import { readQuotas } from "../../../content/quotas/quotas.store.ts";
-import { projectReferencesRange, referenceRows } from "../../../content/references.ts";
+import { ignoreUnreadable, type ProjectName, rowsIn } from "../../../base/index.ts";
+import {
+  isNamedIn,
+  locateBlobs,
+  type ManifestOf,
+  manifestName,
+  type Named,
+  planDeletion,
+  projectReferencesRange,
+  readPrepaidBytes,
+  readQuotas,
+  referenceRows,
+  unlimitedBytes,
+} from "../../../content/index.ts";
 import { type Contents, contentsOf, readLiveContents } from "../restore/contents.store.ts";
 import { findSource } from "../restore/entry-writes.store.ts";
 import type { QuotaPlan } from "./quota.core.ts";

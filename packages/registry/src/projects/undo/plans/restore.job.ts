@@ -4,18 +4,25 @@
 
 import { ok } from "@sampan/env";
 import { type Reader, type Snapshot, snapshotAgeMsMax, type Transaction } from "@sampan/kv/txn";
-import { FinalJobError, type JobContext } from "../../../base/jobs/job-kind.ts";
-import { jobExecutions } from "../../../base/jobs/records.store.ts";
-import { runTransaction } from "../../../base/meta/outcome.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
-import { findProject, findProjectById } from "../../../base/settings/projects/projects.store.ts";
-import { readConfiguration } from "../../../base/settings/system/configuration.store.ts";
-import { deleteArtifact } from "../../../content/artifacts/deletion/artifact-removal.store.ts";
-import { manifestLinks, tagRecords } from "../../../content/manifests/manifest-records.ts";
-import { deleteTagUnless } from "../../../content/manifests/manifest-removal.ts";
-import { unlimitedBytes } from "../../../content/quotas/quota.core.ts";
-import { quotaRecords } from "../../../content/quotas/tables.store.ts";
-import { readTrashPeriod } from "../../../content/trash/period/period.store.ts";
+import {
+  FinalJobError,
+  findProject,
+  findProjectById,
+  type JobContext,
+  jobExecutions,
+  readConfiguration,
+  runTransaction,
+  withSnapshot,
+} from "../../../base/index.ts";
+import {
+  deleteArtifact,
+  deleteTagUnless,
+  manifestLinks,
+  quotaRecords,
+  readTrashPeriod,
+  tagRecords,
+  unlimitedBytes,
+} from "../../../content/index.ts";
 import { restoreSettings } from "../projects/revival.ts";
 import { restoreArtifacts } from "../restore/artifact.ts";
 import { describeFailure } from "../restore/failure.ts";

@@ -1,24 +1,37 @@
 // The routes of restore plans and jobs.
 
 import type { XStatic } from "typebox/schema";
-import { commitFailed, failed } from "../../../access/api/failure.ts";
-import { pagedReply, pageOf, pageQuery } from "../../../access/api/paging.ts";
-import type { ApiReply, ApiRequest, Context } from "../../../access/api/route.ts";
-import { projectParams, read, reply, route } from "../../../access/api/route.ts";
-import { requestActor } from "../../../access/api/system-job.ts";
-import { listExecutions, startExecution, stopExecution } from "../../../base/jobs/executions.ts";
-import { type Execution, jobExecutions } from "../../../base/jobs/records.store.ts";
-import { readLog } from "../../../base/jobs/runs.ts";
-import { isSequenceNumber } from "../../../base/meta/settings.ts";
-import { pathParams } from "../../../base/schema/api.ts";
+import {
+  type ApiReply,
+  type ApiRequest,
+  type Context,
+  commitFailed,
+  failed,
+  pagedReply,
+  pageOf,
+  pageQuery,
+  projectParams,
+  read,
+  reply,
+  requestActor,
+  route,
+} from "../../../access/index.ts";
 import {
   type ApiRestoreJob,
   arrayOf,
+  type Execution,
+  isoTime,
+  isSequenceNumber,
+  jobExecutions,
+  listExecutions,
+  pathParams,
+  readLog,
   restoreJobSchema,
   restorePlanSchema,
   restoreRequestSchema,
-} from "../../../base/schema/index.ts";
-import { isoTime } from "../../../base/schema/time.ts";
+  startExecution,
+  stopExecution,
+} from "../../../base/index.ts";
 import { executionFor, type RestoreAttributes, restoreJob } from "./queue.ts";
 import { access, authorizeRestore, type RestoreRequest, selectionOf } from "./selection.api.ts";
 

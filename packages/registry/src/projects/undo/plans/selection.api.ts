@@ -2,19 +2,26 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
-import { authorize } from "../../../access/api/authorization.ts";
-import { commitFailed, failed } from "../../../access/api/failure.ts";
-import { type ApiReply, type ApiRequest, type Context, read } from "../../../access/api/route.ts";
-import type { Identity } from "../../../access/auth/auth.ts";
-import type { Cause } from "../../../base/core/cause.ts";
-import { jobExecutions } from "../../../base/jobs/records.store.ts";
-import { type ApiRestoreRequest, restoreRequestSchema } from "../../../base/schema/index.ts";
-import { isoTime } from "../../../base/schema/time.ts";
-import { finishProjectDeletions } from "../../../content/repositories/repository-removal.ts";
-import { completeSinceMs } from "../../../content/tag-history/horizon.store.ts";
-import { pathOf } from "../../../content/trash/entries/keys.store.ts";
-import { findPolicy, retentionJob } from "../../../delivery/retention/records.store.ts";
-import { findExecution as findReplication } from "../../../remote/replication/executions/executions.store.ts";
+import {
+  type ApiReply,
+  type ApiRequest,
+  authorize,
+  type Context,
+  commitFailed,
+  failed,
+  type Identity,
+  read,
+} from "../../../access/index.ts";
+import {
+  type ApiRestoreRequest,
+  type Cause,
+  isoTime,
+  jobExecutions,
+  restoreRequestSchema,
+} from "../../../base/index.ts";
+import { completeSinceMs, finishProjectDeletions, pathOf } from "../../../content/index.ts";
+import { findPolicy, retentionJob } from "../../../delivery/index.ts";
+import { findExecution as findReplication } from "../../../remote/index.ts";
 import { mayDeleteIn, repositoryNamed } from "../restore/restore.api.ts";
 import type { Selection } from "./steps.store.ts";
 

@@ -3,18 +3,21 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import type { Cause } from "../../../base/core/cause.ts";
-import { type ApiRestoreStep, restoreItemsMax } from "../../../base/schema/restore.ts";
-import type { Project } from "../../../base/settings/projects/projects.store.ts";
-import { readImmutableTags } from "../../../content/immutability/immutable-tags.store.ts";
-import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
-import { manifestLinks } from "../../../content/manifests/manifest-records.ts";
-import { findAnyTag } from "../../../content/manifests/salvage.ts";
+import {
+  type ApiRestoreStep,
+  type Cause,
+  type Project,
+  restoreItemsMax,
+} from "../../../base/index.ts";
 import {
   entryTagsOf,
+  findAnyTag,
+  type ManifestOf,
+  manifestLinks,
+  readImmutableTags,
   repositoryOf,
   type TrashEntry,
-} from "../../../content/trash/entries/records.store.ts";
+} from "../../../content/index.ts";
 import { findSource } from "../restore/entry-writes.store.ts";
 import type {
   Restoration,

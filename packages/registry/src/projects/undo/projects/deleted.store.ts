@@ -4,35 +4,35 @@
 
 import { type Clock, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
-import { listGroupMembers, listMembers } from "../../../access/members/members.store.ts";
-import { keptRobots } from "../../../access/robots/kept-robots.store.ts";
-import type { ProjectName } from "../../../base/core/project-name.ts";
-import { Ages, readAge } from "../../../base/meta/ages/ages.ts";
-import { type CommitFailure, runTransaction } from "../../../base/meta/outcome.ts";
-import { ignoreUnreadable, readable } from "../../../base/meta/record-bytes.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
-import { deletePage } from "../../../base/meta/table-scans.ts";
+import { keptRobots, listGroupMembers, listMembers } from "../../../access/index.ts";
 import {
+  Ages,
+  type CommitFailure,
   type DeletedProject,
   deletedProjects,
+  deletePage,
+  ignoreUnreadable,
   keptProjects,
   keptSettings,
-} from "../../../base/settings/projects/deleted-projects.store.ts";
-import type { Project } from "../../../base/settings/projects/projects.store.ts";
-import { immutableRules } from "../../../content/immutability/immutable-tags.store.ts";
-import { unlimitedBytes } from "../../../content/quotas/quota.core.ts";
-import { quotaRecords } from "../../../content/quotas/tables.store.ts";
-import { listedEntries } from "../../../content/trash/entries/records.store.ts";
+  type Project,
+  type ProjectName,
+  readAge,
+  readable,
+  runTransaction,
+  withSnapshot,
+} from "../../../base/index.ts";
 import {
+  immutableRules,
   keptMsOf,
   keptSince,
+  listedEntries,
   periodStartMs,
+  quotaRecords,
   readTrashPeriod,
-} from "../../../content/trash/period/period.store.ts";
-import { listPolicies as listPreheatPolicies } from "../../../delivery/preheat/records.store.ts";
-import { findPolicy } from "../../../delivery/retention/records.store.ts";
-import { listPolicies as listWebhooks } from "../../../delivery/webhooks/policies.store.ts";
-import { scannerChoices } from "../../../security/scanners/registrations.store.ts";
+  unlimitedBytes,
+} from "../../../content/index.ts";
+import { findPolicy, listPreheatPolicies, listWebhooks } from "../../../delivery/index.ts";
+import { scannerChoices } from "../../../security/index.ts";
 import { purgeProjectRecords } from "../../tables.ts";
 import type { Setting } from "./tables.store.ts";
 

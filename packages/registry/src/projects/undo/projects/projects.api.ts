@@ -1,31 +1,39 @@
 // Lists, restores and purges deleted projects.
 
 import type { XStatic } from "typebox/schema";
-import { commitFailed, failed } from "../../../access/api/failure.ts";
-import { type PageQuery, pagedReply, pageQuery } from "../../../access/api/paging.ts";
-import type { ApiReply, ApiRequest, Context, ListReply } from "../../../access/api/route.ts";
-import { read, reply, route } from "../../../access/api/route.ts";
-import { requestActor } from "../../../access/api/system-job.ts";
-import { parseProjectName } from "../../../base/core/project-name.ts";
-import { pathParams } from "../../../base/schema/api.ts";
+import {
+  type ApiReply,
+  type ApiRequest,
+  type Context,
+  commitFailed,
+  failed,
+  type ListReply,
+  type PageQuery,
+  pagedReply,
+  pageQuery,
+  read,
+  reply,
+  requestActor,
+  route,
+} from "../../../access/index.ts";
 import {
   type ApiDeletedProject,
   type ApiProjectRestore,
   type ApiRestoredProject,
   arrayOf,
   deletedProjectSchema,
+  deletedProjects,
+  findDeletedProject,
+  findProject,
+  isoTime,
+  parseProjectName,
+  pathParams,
   projectRestoreSchema,
   purgedSchema,
   restoredProjectSchema,
-} from "../../../base/schema/index.ts";
-import { isoTime } from "../../../base/schema/time.ts";
-import {
-  deletedProjects,
-  findDeletedProject,
-} from "../../../base/settings/projects/deleted-projects.store.ts";
-import { findProject } from "../../../base/settings/projects/projects.store.ts";
-import { auditPurge, purgeEntries } from "../../../content/trash/entries/purge.store.ts";
-import { denyRestoredName } from "../../../remote/routing/refusals.api.ts";
+} from "../../../base/index.ts";
+import { auditPurge, purgeEntries } from "../../../content/index.ts";
+import { denyRestoredName } from "../../../remote/index.ts";
 import { nameRule } from "../../lifecycle/projects.api.ts";
 import { apiJob } from "../plans/restores.api.ts";
 import { expiryMsOf, forgetProject } from "./deleted.store.ts";

@@ -3,47 +3,39 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { findGroupById } from "../../../access/groups/group-records.store.ts";
-import { addMember } from "../../../access/members/members.store.ts";
-import { findUserById } from "../../../access/users/users.store.ts";
-import type { ProjectName } from "../../../base/core/project-name.ts";
-import type { Actor } from "../../../base/events/actor.ts";
-import { createOutbox } from "../../../base/events/outbox.ts";
+import { addMember, findGroupById, findUserById } from "../../../access/index.ts";
 import {
+  type Actor,
   addExecution,
-  lineUpForJobNumbers,
-  listExecutions,
-} from "../../../base/jobs/executions.ts";
-import { FinalJobError } from "../../../base/jobs/job-kind.ts";
-import type { Execution } from "../../../base/jobs/records.store.ts";
-import { type CommitFailure, runTransaction } from "../../../base/meta/outcome.ts";
-import { readable } from "../../../base/meta/record-bytes.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
-import { rowsIn } from "../../../base/meta/table-scans.ts";
-import {
+  type CommitFailure,
+  createOutbox,
+  type Execution,
+  FinalJobError,
   findDeletedProject,
-  keptProjects,
-  keptSettings,
-} from "../../../base/settings/projects/deleted-projects.store.ts";
-import {
   findProject,
   findProjectById,
+  isReadOnly,
+  keptProjects,
+  keptSettings,
+  lineUpForJobNumbers,
+  listExecutions,
   type Project,
-} from "../../../base/settings/projects/projects.store.ts";
-import { isReadOnly } from "../../../base/settings/system/configuration.store.ts";
-import { restoreLabel } from "../../../content/labels/labels.store.ts";
-import { addQuota } from "../../../content/quotas/quotas.store.ts";
+  type ProjectName,
+  readable,
+  rowsIn,
+  runTransaction,
+  withSnapshot,
+} from "../../../base/index.ts";
+import { addQuota, restoreLabel } from "../../../content/index.ts";
 import {
-  removePolicy as removePreheatPolicy,
-  savePolicy as savePreheatPolicy,
-} from "../../../delivery/preheat/policies.ts";
-import { listPolicies as listPreheatPolicies } from "../../../delivery/preheat/records.store.ts";
-import {
-  removePolicy as removeRetentionPolicy,
-  savePolicy as saveRetentionPolicy,
-} from "../../../delivery/retention/policies.ts";
-import { findPolicy } from "../../../delivery/retention/records.store.ts";
-import { savePolicy as saveWebhook } from "../../../delivery/webhooks/policies.store.ts";
+  findPolicy,
+  listPreheatPolicies,
+  removePreheatPolicy,
+  removeRetentionPolicy,
+  savePreheatPolicy,
+  saveRetentionPolicy,
+  saveWebhook,
+} from "../../../delivery/index.ts";
 import { insertProject } from "../../lifecycle/project-creation.store.ts";
 import { executionFor } from "../plans/queue.ts";
 import { keysByName } from "./deleted.store.ts";

@@ -2,16 +2,14 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { keptRobots } from "../../../access/robots/kept-robots.store.ts";
-import { restoreRobot } from "../../../access/robots/robots.store.ts";
-import { type CommitFailure, runTransaction } from "../../../base/meta/outcome.ts";
-import { isUnreadable } from "../../../base/meta/record-bytes.ts";
-import { findProjectById } from "../../../base/settings/projects/projects.store.ts";
+import { keptRobots, restoreRobot } from "../../../access/index.ts";
 import {
-  admissionKeys,
-  type ProjectUnknown,
-  refusalIn,
-} from "../../../content/project-admission.ts";
+  type CommitFailure,
+  findProjectById,
+  isUnreadable,
+  runTransaction,
+} from "../../../base/index.ts";
+import { admissionKeys, type ProjectUnknown, refusalIn } from "../../../content/index.ts";
 
 /**
  * Restores the robots that the project still lacks. Drops those that cannot come back, and returns why.

@@ -4,23 +4,25 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
-import { runTransaction } from "../../../base/meta/outcome.ts";
-import { isUnreadable } from "../../../base/meta/record-bytes.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
-import { findProject } from "../../../base/settings/projects/projects.store.ts";
-import { readConfiguration } from "../../../base/settings/system/configuration.store.ts";
-import { projectDeletions } from "../../../content/gc/tables.ts";
-import { noteRefusal } from "../../../content/quotas/quotas.store.ts";
-import { quotaRecords } from "../../../content/quotas/tables.store.ts";
-import { repositoryRecords } from "../../../content/repositories/repositories.ts";
+import {
+  findProject,
+  isUnreadable,
+  readConfiguration,
+  runTransaction,
+  withSnapshot,
+} from "../../../base/index.ts";
 import {
   finishDeletion,
   isBeingDeleted,
+  listedEntries,
+  noteRefusal,
+  projectDeletions,
+  quotaRecords,
+  repositoryRecords,
+  restoredArtifacts,
   withReleasedQuota,
-} from "../../../content/repositories/repository-removal.ts";
-import { listedEntries } from "../../../content/trash/entries/records.store.ts";
-import { restoredArtifacts } from "../../../content/trash/restored.store.ts";
-import { compareRestoredNames } from "../../../remote/routing/shared-names.ts";
+} from "../../../content/index.ts";
+import { compareRestoredNames } from "../../../remote/index.ts";
 import { entryWrites, findSource } from "./entry-writes.store.ts";
 import { sharedKeysMax, type Write } from "./member-writes.store.ts";
 import {

@@ -2,15 +2,16 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import { heldBlobs } from "../../../content/blobs/manifest-blobs.ts";
-import { manifestOutlines } from "../../../content/manifests/content-records.ts";
-import { type ManifestOf, manifestLinks } from "../../../content/manifests/manifest-records.ts";
 import {
+  heldBlobs,
   isAttachedCopy,
+  type ManifestOf,
+  manifestLinks,
+  manifestOutlines,
   membersOf,
   type TrashEntry,
   type TrashMember,
-} from "../../../content/trash/entries/records.store.ts";
+} from "../../../content/index.ts";
 import type { Restoration, Source } from "./restoration.store.ts";
 
 export type Contents = Pick<TrashMember, "digest" | "bytes" | "blobs">;

@@ -3,27 +3,26 @@
 // signatures, and a copy finds its original.
 
 import { type Key, type Reader, readKeysMax, type Transaction } from "@sampan/kv/txn";
-import { putDescription } from "../../../content/artifacts/repositories/repository-descriptions.store.ts";
-import { manifestLinks, tagRecords } from "../../../content/manifests/manifest-records.ts";
-import { findListedManifest } from "../../../content/manifests/manifests.ts";
-import { repositoryDescriptions } from "../../../content/repositories/repositories.ts";
-import { manifestTags } from "../../../content/tags/tag-times.ts";
-import { pathOf } from "../../../content/trash/entries/keys.store.ts";
 import {
   deletedDescriptions,
   entryTagsOf,
   findEntry,
+  findListedManifest,
+  findNewestEntry,
   isAttachedCopy,
+  manifestLinks,
+  manifestTags,
+  pathOf,
+  putDescription,
+  type RestoredRecord,
+  repositoryDescriptions,
+  restoredArtifacts,
   type TrashEntry,
   type TrashMember,
-} from "../../../content/trash/entries/records.store.ts";
-import { unlistEntry } from "../../../content/trash/entries/removal.store.ts";
-import { findNewestEntry } from "../../../content/trash/entries/search.store.ts";
-import {
-  type RestoredRecord,
-  restoredArtifacts,
+  tagRecords,
   undoneDeletions,
-} from "../../../content/trash/restored.store.ts";
+  unlistEntry,
+} from "../../../content/index.ts";
 import { contentsOf, restoredMembers } from "./contents.store.ts";
 import { memberWrites, type Write } from "./member-writes.store.ts";
 import {

@@ -1,6 +1,6 @@
 // The message for each reason why a restore fails.
 
-import { describeExcess } from "../../../content/quotas/quota.core.ts";
+import { describeExcess } from "../../../content/index.ts";
 import type { RestoreFailure } from "./restoration.store.ts";
 
 type Kind = "not-found" | "conflict" | "forbidden" | "denied" | "precondition" | "unavailable";

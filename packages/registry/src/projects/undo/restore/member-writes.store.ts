@@ -3,35 +3,38 @@
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest, Manifest, RepositoryName } from "@sampan/oci/model";
-import { getGroups } from "../../../base/meta/groups.ts";
-import { live } from "../../../base/meta/record-state.ts";
-import { restoreItemsMax } from "../../../base/schema/restore.ts";
-import { sbomRecords } from "../../../content/assessments/sbom-records.store.ts";
-import { putLink, rescueBlob } from "../../../content/blobs/blob-links.ts";
-import { blobRecords } from "../../../content/blobs/blob-records.ts";
-import { addWork } from "../../../content/gc/work-queue.ts";
+import { getGroups, live, restoreItemsMax } from "../../../base/index.ts";
 import {
+  addWork,
   artifactLabelsMax,
+  blobLinks,
+  blobRecords,
+  type CopyOrigin,
+  findLabels,
+  findOrigin,
+  isAttachedCopy,
   labelIdsOf,
-  writeArtifactLabel,
-} from "../../../content/labels/artifact-labels.store.ts";
-import { findLabels } from "../../../content/labels/labels.store.ts";
-import { readContents } from "../../../content/manifests/batch-lookups.ts";
-import { manifestOutlines, outlineOf } from "../../../content/manifests/content-records.ts";
-import { type CopyOrigin, findOrigin, mayAttach } from "../../../content/manifests/lazy-copies.ts";
-import { pushTagsMax, putManifestIn } from "../../../content/manifests/manifest-push.ts";
-import {
   type ManifestOf,
   manifestLinks,
+  manifestOutlines,
+  mayAttach,
+  outlineOf,
+  presenceAfterRestore,
+  pushTagsMax,
+  putLink,
+  putManifestIn,
+  putPullTime,
+  putTagPulls,
+  readContents,
+  recordFormerAccessory,
+  rescueBlob,
+  sbomRecords,
+  subjectOfTag,
+  type TrashMember,
   tagRecords,
-} from "../../../content/manifests/manifest-records.ts";
-import { presenceAfterRestore } from "../../../content/manifests/presence.ts";
-import { putPullTime } from "../../../content/pulls/pulls.store.ts";
-import { blobLinks } from "../../../content/references.ts";
-import { recordFormerAccessory, subjectOfTag } from "../../../content/tags/accessory-tags.ts";
-import { putTagPulls } from "../../../content/tags/tag-times.ts";
-import { isAttachedCopy, type TrashMember } from "../../../content/trash/entries/records.store.ts";
-import { isLeftToDockerHub } from "../../../remote/routing/mirrored-names.store.ts";
+  writeArtifactLabel,
+} from "../../../content/index.ts";
+import { isLeftToDockerHub } from "../../../remote/index.ts";
 import {
   type Restoration,
   type Restored,

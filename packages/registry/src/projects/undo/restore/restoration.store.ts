@@ -3,13 +3,14 @@
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { Digest, Tag } from "@sampan/oci/model";
-import type { Cause } from "../../../base/core/cause.ts";
-import type { CommitFailure } from "../../../base/meta/outcome.ts";
-import type { Project } from "../../../base/settings/projects/projects.store.ts";
-import type { ArtifactContent } from "../../../content/artifacts/artifact-content.store.ts";
-import type { ManifestPushFailure } from "../../../content/manifests/manifest-push.ts";
-import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
-import type { TrashEntry, TrashMember } from "../../../content/trash/entries/records.store.ts";
+import type { Cause, CommitFailure, Project } from "../../../base/index.ts";
+import type {
+  ArtifactContent,
+  ManifestOf,
+  ManifestPushFailure,
+  TrashEntry,
+  TrashMember,
+} from "../../../content/index.ts";
 
 export interface Restorer {
   readonly env: Env;

@@ -8,41 +8,43 @@ import {
   type RepositoryName,
   type Tag,
 } from "@sampan/oci/model";
-import { commitFailed, failed } from "../../../access/api/failure.ts";
-import type { ApiReply, ApiRequest, Context } from "../../../access/api/route.ts";
 import {
+  type ApiReply,
+  type ApiRequest,
+  actorOf,
+  type Context,
+  commitFailed,
+  failed,
+  type Identity,
   projectIn,
   projectParams,
+  type ReachableProject,
   reachedIn,
   read,
   reply,
   route,
-} from "../../../access/api/route.ts";
-import { actorOf, type Identity } from "../../../access/auth/auth.ts";
-import { subjectIn } from "../../../access/auth/permissions/permissions.ts";
-import type { ReachableProject } from "../../../access/auth/permissions/visible-projects.ts";
-import { projectOf } from "../../../base/core/project-name.ts";
-import { mayUseRepository } from "../../../base/core/rbac.ts";
+  subjectIn,
+} from "../../../access/index.ts";
 import {
   type ApiEntryRestore,
   type ApiRestored,
   entryRestoreSchema,
+  mayUseRepository,
+  type Project,
+  projectOf,
   restoredSchema,
-} from "../../../base/schema/index.ts";
-import type { Project } from "../../../base/settings/projects/projects.store.ts";
-import { finishProjectDeletions } from "../../../content/repositories/repository-removal.ts";
-import { readTagState } from "../../../content/tags/tag-versions.ts";
-import { pathOf } from "../../../content/trash/entries/keys.store.ts";
-import {
-  findEntry,
-  repositoryOf,
-  type TrashEntry,
-} from "../../../content/trash/entries/records.store.ts";
+} from "../../../base/index.ts";
 import {
   completeDigest,
   entriesOf,
+  findEntry,
   findNewestEntry,
-} from "../../../content/trash/entries/search.store.ts";
+  finishProjectDeletions,
+  pathOf,
+  readTagState,
+  repositoryOf,
+  type TrashEntry,
+} from "../../../content/index.ts";
 import { describeFailure } from "./failure.ts";
 import type { Restorer } from "./restoration.store.ts";
 

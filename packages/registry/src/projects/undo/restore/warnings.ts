@@ -2,11 +2,10 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import type { Project } from "../../../base/settings/projects/projects.store.ts";
-import { sparedMs } from "../../../content/trash/restored.store.ts";
-import { rulesFor } from "../../../delivery/retention/evaluation.core.ts";
-import { findPolicy } from "../../../delivery/retention/records.store.ts";
-import { policyOf } from "../../../security/vulnerability-policy/policy.core.ts";
+import type { Project } from "../../../base/index.ts";
+import { sparedMs } from "../../../content/index.ts";
+import { findPolicy, rulesFor } from "../../../delivery/index.ts";
+import { policyOf } from "../../../security/index.ts";
 
 export const replicationWarning =
   "The replication policy may repeat this change; check the policy and its source.";

@@ -3,13 +3,18 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import { parseManifest, type Tag } from "@sampan/oci/model";
-import { readContents } from "../../../content/manifests/batch-lookups.ts";
-import { manifestOutlines } from "../../../content/manifests/content-records.ts";
-import { hasAccessoryLayers } from "../../../content/manifests/manifest-kinds.ts";
-import type { ListedManifest } from "../../../content/manifests/manifests.ts";
-import { isAttachment, subjectOfTag } from "../../../content/tags/accessory-tags.ts";
-import { entryTagsOf, type TrashEntry } from "../../../content/trash/entries/records.store.ts";
-import { type EntryFilter, entriesOf } from "../../../content/trash/entries/search.store.ts";
+import {
+  type EntryFilter,
+  entriesOf,
+  entryTagsOf,
+  hasAccessoryLayers,
+  isAttachment,
+  type ListedManifest,
+  manifestOutlines,
+  readContents,
+  subjectOfTag,
+  type TrashEntry,
+} from "../../../content/index.ts";
 import type { Restoration, Source } from "./restoration.store.ts";
 
 /** Returns true if the restore is that of an accessory which did not go with its whole repository. */

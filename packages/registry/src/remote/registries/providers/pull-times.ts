@@ -3,7 +3,7 @@
 
 import { type Env, IoError, ok } from "@sampan/env";
 import type { RepositoryName } from "@sampan/oci/model";
-import type { ApiPullTimes } from "../../../base/schema/index.ts";
+import type { ApiPullTimes } from "../../../base/index.ts";
 import { openHarborApi, page, repositoryPath } from "./harbor.ts";
 import {
   type Answer,

@@ -1,8 +1,7 @@
 // What each push policy has written at its destination (copy-records.ts).
 
 import type { RepositoryName } from "@sampan/oci/model";
-import { repository, text } from "../../../base/meta/key-formats.ts";
-import { json, table } from "../../../base/meta/table.ts";
+import { json, repository, table, text } from "../../../base/index.ts";
 import { policyPart } from "../keys.store.ts";
 import type { CopyRecord } from "./ownership.core.ts";
 

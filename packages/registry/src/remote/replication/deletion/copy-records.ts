@@ -11,9 +11,8 @@ import {
   type Tag,
 } from "@sampan/oci/model";
 import type { RemoteFailure, RemoteRepository } from "@sampan/oci/remote";
-import { scanPages } from "../../../base/meta/scan-pages.ts";
-import { snapshotPerRead, withSnapshot } from "../../../base/meta/snapshot.ts";
-import { manifestLinks, tagRecords } from "../../../content/manifests/manifest-records.ts";
+import { scanPages, snapshotPerRead, withSnapshot } from "../../../base/index.ts";
+import { manifestLinks, tagRecords } from "../../../content/index.ts";
 import { destinationOf, subjectOfTag } from "../policies/filters.core.ts";
 import type { Policy } from "../policies/policy.core.ts";
 import { isDigest, referenceOf } from "../transfer/item.core.ts";

@@ -4,7 +4,7 @@
 import { isFuture, ok } from "@sampan/env";
 import type { Digest, Tag } from "@sampan/oci/model";
 import { isSuperseded, type RemoteRepository, referrersTag } from "@sampan/oci/remote";
-import { seenPushesMax } from "../../../content/tags/tag-versions.ts";
+import { seenPushesMax } from "../../../content/index.ts";
 import { subjectOfTag } from "../policies/filters.core.ts";
 import type { Policy } from "../policies/policy.core.ts";
 import { type DeletionItem, isDigest, referenceOf } from "../transfer/item.core.ts";

@@ -1,10 +1,15 @@
 // Harbor's routes for replication executions, their tasks and the tasks' logs.
 
-import { failed } from "../../../access/api/failure.ts";
-import { comparatorOf } from "../../../access/api/filter.ts";
-import { pagedReply, pageOf, pageQuery } from "../../../access/api/paging.ts";
-import { reply, route } from "../../../access/api/route.ts";
-import { requestActor } from "../../../access/api/system-job.ts";
+import {
+  comparatorOf,
+  failed,
+  pagedReply,
+  pageOf,
+  pageQuery,
+  reply,
+  requestActor,
+  route,
+} from "../../../access/index.ts";
 import {
   arrayOf,
   replicationIdSchema as idSchema,
@@ -14,7 +19,7 @@ import {
   replicationTaskStatuses,
   replicationTriggerTypes,
   startReplicationSchema,
-} from "../../../base/schema/index.ts";
+} from "../../../base/index.ts";
 import type { Replication } from "../replication.ts";
 import { apiExecution, apiTask, replicationFailed } from "../replies.api.ts";
 import type { ReplicationExecution, ReplicationTask } from "./execution.core.ts";

@@ -2,11 +2,20 @@
 // shared queue, because their tasks are found while they run and may be very many.
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
-import { fields, u32 } from "../../../base/meta/key-formats.ts";
-import { isSequenceNumber, nextNumber } from "../../../base/meta/settings.ts";
-import { empty, json, type Repair, table } from "../../../base/meta/table.ts";
-import { deletePage, listIds, listValues } from "../../../base/meta/table-scans.ts";
-import { plainText } from "../../../base/meta/value-formats.ts";
+import {
+  deletePage,
+  empty,
+  fields,
+  isSequenceNumber,
+  json,
+  listIds,
+  listValues,
+  nextNumber,
+  plainText,
+  type Repair,
+  table,
+  u32,
+} from "../../../base/index.ts";
 import { policyPart, withPart } from "../keys.store.ts";
 import { replicationPolicies } from "../policies/policies.store.ts";
 import type { ReplicationExecution, ReplicationTask } from "./execution.core.ts";

@@ -2,7 +2,7 @@
 
 import type { Transaction } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { createOutbox } from "../../../base/events/outbox.ts";
+import { createOutbox } from "../../../base/index.ts";
 import { findPolicy } from "../policies/policies.store.ts";
 import type { ReplicationExecution, ReplicationTask } from "./execution.core.ts";
 

@@ -3,7 +3,7 @@
 
 import { forEachConcurrently } from "@sampan/env/async";
 import type { RepositoryName } from "@sampan/oci/model";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { withSnapshot } from "../../../base/index.ts";
 import type { Item } from "../transfer/item.core.ts";
 import { hasEnded } from "./execution.core.ts";
 import { endExecution, listTasks, readLogPieces, saveTask } from "./executions.store.ts";

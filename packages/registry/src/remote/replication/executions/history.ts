@@ -1,8 +1,7 @@
 // Deletes what a policy no longer needs: old executions, and its queue or all of its records.
 
 import type { Store } from "@sampan/kv/txn";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
-import { deletePage } from "../../../base/meta/table-scans.ts";
+import { deletePage, withSnapshot } from "../../../base/index.ts";
 import { policyCopies } from "../deletion/copies.store.ts";
 import { findPolicy } from "../policies/policies.store.ts";
 import { followsEvents } from "../policies/policy.core.ts";

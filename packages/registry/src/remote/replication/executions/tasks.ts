@@ -4,7 +4,7 @@ import type { Counter, Env, Result } from "@sampan/env";
 import { forEachConcurrently } from "@sampan/env/async";
 import type { RepositoryName } from "@sampan/oci/model";
 import type { FailureClass } from "@sampan/oci/remote";
-import { JobLog } from "../../../base/jobs/job-log.ts";
+import { JobLog } from "../../../base/index.ts";
 import { destinationOf } from "../policies/filters.core.ts";
 import { byPushTime, type Item, isDigest, nameOf } from "../transfer/item.core.ts";
 import { heldFailure } from "../transfer/only-adding.ts";

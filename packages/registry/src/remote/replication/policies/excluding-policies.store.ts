@@ -2,8 +2,7 @@
 // would send its artifacts to the other registry.
 
 import type { Reader } from "@sampan/kv/txn";
-import type { Label } from "../../../content/labels/labels.store.ts";
-import { labelManifests } from "../../../content/labels/tables.store.ts";
+import { type Label, labelManifests } from "../../../content/index.ts";
 import { compileFilters } from "./filters.core.ts";
 import { listPolicies } from "./policies.store.ts";
 

@@ -2,8 +2,8 @@
 // excludes nothing copies and deletes too much.
 
 import type { Snapshot } from "@sampan/kv/txn";
-import { patternProblem } from "../../../base/core/pattern-check.ts";
-import { findRuleProblem } from "../../../content/tags/rule-matches.ts";
+import { patternProblem } from "../../../base/index.ts";
+import { findRuleProblem } from "../../../content/index.ts";
 import type { PolicyFields } from "./policy.core.ts";
 
 type Filtering = Pick<PolicyFields, "direction" | "filters">;

@@ -3,7 +3,7 @@
 import type { Result } from "@sampan/env";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { parseRepositoryName } from "@sampan/oci/model";
-import { selects } from "../../../base/core/selector.ts";
+import { selects } from "../../../base/index.ts";
 import type { PolicyFields, PolicyFilter } from "./policy.core.ts";
 
 /** An Ollama model is both. */

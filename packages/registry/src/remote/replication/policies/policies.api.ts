@@ -2,34 +2,41 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { err, ok, type Result } from "@sampan/env";
-import { viaRoute } from "../../../access/api/audit-state.ts";
-import { failed } from "../../../access/api/failure.ts";
 import {
+  type ApiReply,
+  type ApiRequest,
+  type Audit,
+  type Context,
   comparatorOf,
   containsIgnoringCase,
   type Filtered,
+  failed,
   matcherOf,
+  pagedReply,
+  pageOf,
+  pageQuery,
   parseFilter,
-} from "../../../access/api/filter.ts";
-import { pagedReply, pageOf, pageQuery } from "../../../access/api/paging.ts";
-import type { ApiReply, ApiRequest, Audit, Context } from "../../../access/api/route.ts";
-import { read, reply, route } from "../../../access/api/route.ts";
-import { requestActor } from "../../../access/api/system-job.ts";
-import { withWarnings } from "../../../access/api/unapplied.ts";
-import { parseProjectName } from "../../../base/core/project-name.ts";
-import { ignoreUnreadable } from "../../../base/meta/record-bytes.ts";
+  read,
+  reply,
+  requestActor,
+  route,
+  viaRoute,
+  withWarnings,
+} from "../../../access/index.ts";
 import {
   type ApiReplicationPolicy,
   type ApiReplicationPolicyRequest,
   arrayOf,
+  findProject,
   replicationIdSchema as idSchema,
+  ignoreUnreadable,
+  parseProjectName,
   platformsNotice,
   replicationDryRunSchema,
   replicationPolicyRequestSchema,
   replicationPolicySchema,
   replicationStatusSchema,
-} from "../../../base/schema/index.ts";
-import { findProject } from "../../../base/settings/projects/projects.store.ts";
+} from "../../../base/index.ts";
 import { findRemoteRegistry } from "../../registries/remote-registries.store.ts";
 import type { Replication } from "../replication.ts";
 import { apiDryRun, apiPolicy, apiStatus, replicationFailed } from "../replies.api.ts";

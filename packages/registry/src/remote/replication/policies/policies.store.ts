@@ -1,13 +1,18 @@
 // Reads replication policies. policies.ts writes them, together with their triggers.
 
 import type { Reader } from "@sampan/kv/txn";
-import { cursors } from "../../../base/events/cursors.ts";
-import { deleteSchedule } from "../../../base/jobs/records.store.ts";
-import { u32 } from "../../../base/meta/key-formats.ts";
-import { decodeJson, encodeJson } from "../../../base/meta/record-bytes.ts";
-import { isSequenceNumber } from "../../../base/meta/settings.ts";
-import { type Repair, table } from "../../../base/meta/table.ts";
-import { type ListOptions, listValues } from "../../../base/meta/table-scans.ts";
+import {
+  cursors,
+  decodeJson,
+  deleteSchedule,
+  encodeJson,
+  isSequenceNumber,
+  type ListOptions,
+  listValues,
+  type Repair,
+  table,
+  u32,
+} from "../../../base/index.ts";
 import type { RegistryUse } from "../../registries/remote-registries.store.ts";
 import type { Policy } from "./policy.core.ts";
 

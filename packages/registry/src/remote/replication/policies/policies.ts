@@ -3,14 +3,20 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
-import type { Actor } from "../../../base/events/actor.ts";
-import { createCursor, cursors } from "../../../base/events/cursors.ts";
-import { createOutbox } from "../../../base/events/outbox.ts";
-import { deleteSchedule } from "../../../base/jobs/records.store.ts";
-import { checkCron, writeSchedule } from "../../../base/jobs/schedules.ts";
-import { idSequences, takeId } from "../../../base/meta/imported-ids.store.ts";
-import { runTransaction } from "../../../base/meta/outcome.ts";
-import { lineUpForNumber, nextNumber } from "../../../base/meta/settings.ts";
+import {
+  type Actor,
+  checkCron,
+  createCursor,
+  createOutbox,
+  cursors,
+  deleteSchedule,
+  idSequences,
+  lineUpForNumber,
+  nextNumber,
+  runTransaction,
+  takeId,
+  writeSchedule,
+} from "../../../base/index.ts";
 import { holdRemoteRegistry } from "../../registries/remote-registries.store.ts";
 import { listExecutions } from "../executions/executions.store.ts";
 import type { Outcome, ReplicationFailure } from "../replication.ts";

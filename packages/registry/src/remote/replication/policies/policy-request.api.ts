@@ -3,7 +3,7 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import { parseRepositoryName } from "@sampan/oci/model";
-import type { ApiReplicationPolicyRequest } from "../../../base/schema/index.ts";
+import type { ApiReplicationPolicyRequest } from "../../../base/index.ts";
 import { parsePlatforms } from "./platforms.core.ts";
 import {
   hasEvents,

@@ -2,13 +2,20 @@
 
 import type { Env } from "@sampan/env";
 import type { Reader, Snapshot, Store } from "@sampan/kv/txn";
-import { findCursor, readLag } from "../../../base/events/cursors.ts";
-import { readEvents } from "../../../base/events/log.ts";
-import type { Backlog } from "../../../base/jobs/queues.ts";
-import { type HoldReason, readHold, reasonToWait, waitingText } from "../../../base/meta/hold.ts";
-import { type Loop, loop } from "../../../base/meta/loop.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
-import { scanValues } from "../../../base/meta/table-scans.ts";
+import {
+  type Backlog,
+  findCursor,
+  type HoldReason,
+  type Loop,
+  loop,
+  readEvents,
+  readHold,
+  readLag,
+  reasonToWait,
+  scanValues,
+  waitingText,
+  withSnapshot,
+} from "../../../base/index.ts";
 import { listExecutions } from "../executions/executions.store.ts";
 import type { FailingReference, PolicyStatus } from "../replication.ts";
 import { changeQueues, comparisons } from "../workers/changes.store.ts";

@@ -5,24 +5,23 @@ import { hash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import { assert, err, ok, type Result } from "@sampan/env";
 import type { Reader, Transaction } from "@sampan/kv/txn";
-import type { Actor } from "../../../base/events/actor.ts";
-import { createOutbox } from "../../../base/events/outbox.ts";
-import { policySettingRows, projectSetting } from "../../../base/schema/project-settings.ts";
 import {
+  type Actor,
   type ApiFollowing,
   type ApiRulesReceipt,
-  projectSourcesMax,
-} from "../../../base/schema/project-sources.ts";
-import { visibilities } from "../../../base/schema/project-visibility.ts";
-import { allowlistEnds } from "../../../base/settings/projects/allowlist.core.ts";
-import { findLocalName } from "../../../base/settings/projects/local-names.store.ts";
-import {
+  allowlistEnds,
   changeProjectIn,
+  createOutbox,
+  findLocalName,
   findProject,
   type Project,
+  policySettingRows,
   predatesFollowing,
-} from "../../../base/settings/projects/projects.store.ts";
-import { replaceSigners } from "../../../security/signing/signers.store.ts";
+  projectSetting,
+  projectSourcesMax,
+  visibilities,
+} from "../../../base/index.ts";
+import { replaceSigners } from "../../../security/index.ts";
 import { listSources, readAsSource, readStoredRules, settingsOf } from "./project-rules.ts";
 import { countedSources, originOf, type Rules, type Settings } from "./rules.core.ts";
 import { signatureSwitchesIn, strictest, unenforcedIn } from "./strictest.ts";

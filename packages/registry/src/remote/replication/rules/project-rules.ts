@@ -1,21 +1,22 @@
 // Reads the rules of a local project: as it stores them, and as it enforces them.
 
 import type { Reader } from "@sampan/kv/txn";
-import { listValues } from "../../../base/meta/table-scans.ts";
-import { policySettingRows, projectSetting } from "../../../base/schema/project-settings.ts";
-import { projectSourcesMax } from "../../../base/schema/project-sources.ts";
-import { effectiveProject } from "../../../base/settings/policies/policy.store.ts";
 import {
+  allowsAnonymous,
+  effectiveProject,
   effectiveVisibility,
+  listValues,
   type Project,
-} from "../../../base/settings/projects/projects.store.ts";
-import { allowsAnonymous } from "../../../base/settings/system/configuration.store.ts";
+  policySettingRows,
+  projectSetting,
+  projectSourcesMax,
+} from "../../../base/index.ts";
 import {
+  effectiveAllowlist,
   listSigners,
   listWithdrawn,
   readEffectiveSigners,
-} from "../../../security/signing/signers.store.ts";
-import { effectiveAllowlist } from "../../../security/vulnerability-policy/exemptions.ts";
+} from "../../../security/index.ts";
 import { nearestRoots, originOf, type Rules, type Settings, type Source } from "./rules.core.ts";
 import { strictest } from "./strictest.ts";
 import { projectSources, type StoredSource } from "./tables.store.ts";

@@ -2,12 +2,12 @@
 // (docs/development/adr/0074-replicated-rules.md).
 
 import type { Signer } from "@sampan/trust/model";
-import { policySettingRows } from "../../../base/schema/project-settings.ts";
-import type { Visibility } from "../../../base/schema/project-visibility.ts";
 import {
   type CveAllowlist,
   emptyAllowlist,
-} from "../../../base/settings/projects/allowlist.core.ts";
+  policySettingRows,
+  type Visibility,
+} from "../../../base/index.ts";
 
 export type Settings = Readonly<Record<string, string>>;
 

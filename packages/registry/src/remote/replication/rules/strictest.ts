@@ -1,16 +1,17 @@
 // Combines the rules of several projects into rules that allow no pull which one of them denies.
 
 import type { Signer } from "@sampan/trust/model";
-import { type ProjectSetting, policySettingRows } from "../../../base/schema/project-settings.ts";
-import { visibilities } from "../../../base/schema/project-visibility.ts";
-import { isEnforced } from "../../../base/schema/system-policy.ts";
-import { rankOf } from "../../../base/settings/policies/minimums.ts";
 import {
   allowlistEnds,
   type CveAllowlist,
   emptyAllowlist,
-} from "../../../base/settings/projects/allowlist.core.ts";
-import { formatOf } from "../../../security/signing/signers.store.ts";
+  isEnforced,
+  type ProjectSetting,
+  policySettingRows,
+  rankOf,
+  visibilities,
+} from "../../../base/index.ts";
+import { formatOf } from "../../../security/index.ts";
 import type { Rules, Settings } from "./rules.core.ts";
 
 type WithSettings = Pick<Rules, "metadata">;

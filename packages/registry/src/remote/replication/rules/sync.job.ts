@@ -4,9 +4,7 @@
 import { type Env, ok } from "@sampan/env";
 import type { Snapshot } from "@sampan/kv/txn";
 import { classifyError } from "@sampan/oci/remote";
-import { type Loop, loop } from "../../../base/meta/loop.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
-import { hasRows, scanRows } from "../../../base/meta/table-scans.ts";
+import { hasRows, type Loop, loop, scanRows, withSnapshot } from "../../../base/index.ts";
 import type { RegistryConnection } from "../../registries/client.ts";
 import { policyCopies } from "../deletion/copies.store.ts";
 import { destinationOf } from "../policies/filters.core.ts";

@@ -6,19 +6,20 @@ import { BoundedCache } from "@sampan/env/cache";
 import type { Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import { basePathOf, type JsonApi, type RemoteFailure } from "@sampan/oci/remote";
-import { revalidateMs } from "../../../access/auth/verification/credential-cache.ts";
-import { type ProjectName, projectOf } from "../../../base/core/project-name.ts";
-import type { HoldReason } from "../../../base/meta/hold.ts";
-import { runTransaction } from "../../../base/meta/outcome.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
-import { policySettingRows } from "../../../base/schema/project-settings.ts";
-import type {
-  ApiProjectRules,
-  ApiRulesOffer,
-  ApiRulesReceipt,
-} from "../../../base/schema/project-sources.ts";
-import { findProject } from "../../../base/settings/projects/projects.store.ts";
-import { readConfiguration } from "../../../base/settings/system/configuration.store.ts";
+import { revalidateMs } from "../../../access/index.ts";
+import {
+  type ApiProjectRules,
+  type ApiRulesOffer,
+  type ApiRulesReceipt,
+  findProject,
+  type HoldReason,
+  type ProjectName,
+  policySettingRows,
+  projectOf,
+  readConfiguration,
+  runTransaction,
+  withSnapshot,
+} from "../../../base/index.ts";
 import type { RegistryConnection } from "../../registries/client.ts";
 import { arrayIn, fieldOf } from "../../registries/providers/provider.ts";
 import { findPolicy } from "../policies/policies.store.ts";

@@ -1,10 +1,16 @@
 // The projects that follow sources, the last rules of those sources, and what each policy connects.
 
 import type { Transaction } from "@sampan/kv/txn";
-import { fields, project, text, u32 } from "../../../base/meta/key-formats.ts";
-import { json, table } from "../../../base/meta/table.ts";
-import { listIds } from "../../../base/meta/table-scans.ts";
-import { strictestProjectPolicy } from "../../../base/settings/projects/tables.store.ts";
+import {
+  fields,
+  json,
+  listIds,
+  project,
+  strictestProjectPolicy,
+  table,
+  text,
+  u32,
+} from "../../../base/index.ts";
 import { policyPart } from "../keys.store.ts";
 import { type Settings, type Source, unknownSource } from "./rules.core.ts";
 

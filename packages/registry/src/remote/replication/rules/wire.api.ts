@@ -2,19 +2,16 @@
 
 import { err, ok } from "@sampan/env";
 import type { Signer } from "@sampan/trust/model";
-import { compileLazily } from "../../../access/api/lazy-validators.ts";
+import { compileLazily } from "../../../access/index.ts";
 import {
   type ApiProjectRules,
+  apiAllowlist,
+  emptyAllowlist,
   initialPolicySettings,
   projectRulesSchema,
-} from "../../../base/schema/index.ts";
-import { apiAllowlist } from "../../../base/settings/projects/allowlist.api.ts";
-import { emptyAllowlist } from "../../../base/settings/projects/allowlist.core.ts";
-import { readSettings } from "../../../base/settings/projects/project-settings.api.ts";
-import {
-  parseSignerRequest,
-  signerRequestOf,
-} from "../../../security/signing/signers-request.api.ts";
+  readSettings,
+} from "../../../base/index.ts";
+import { parseSignerRequest, signerRequestOf } from "../../../security/index.ts";
 import type { Wire } from "./sync.ts";
 
 const validate = compileLazily({ schema: projectRulesSchema, method: "GET", url: "" });

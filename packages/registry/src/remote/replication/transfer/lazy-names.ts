@@ -4,7 +4,7 @@ import { ok } from "@sampan/env";
 import { forEachConcurrently } from "@sampan/env/async";
 import type { Digest, Tag } from "@sampan/oci/model";
 import type { RemoteFailure, RemoteRepository } from "@sampan/oci/remote";
-import { baseTagOf } from "../../../content/tags/lazy-tags.ts";
+import { baseTagOf } from "../../../content/index.ts";
 import type { Filters } from "../policies/filters.core.ts";
 import type { Answer } from "./lookups.ts";
 

@@ -5,8 +5,7 @@
 import { ok } from "@sampan/env";
 import { type Digest, parseDigest, type Tag } from "@sampan/oci/model";
 import type { RemoteFailure, RemoteRepository } from "@sampan/oci/remote";
-import { originalAnnotation } from "../../../content/lazy-pull/lazy-pull.core.ts";
-import type { LazyTag } from "../../../content/tags/lazy-tags.ts";
+import { type LazyTag, originalAnnotation } from "../../../content/index.ts";
 import type { CopyRecords } from "../deletion/copy-records.ts";
 import { isOwnCopy } from "../deletion/ownership.core.ts";
 import { type Policy, replicatesDeletions } from "../policies/policy.core.ts";

@@ -2,24 +2,25 @@
 
 import type { Reader, Snapshot } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import { readBatch } from "../../../base/meta/batch.ts";
-import { readable } from "../../../base/meta/record-bytes.ts";
-import { labelsOfArtifacts } from "../../../content/labels/artifact-labels.store.ts";
-import { isChild, listParents } from "../../../content/manifests/artifact-visibility.ts";
-import { manifestOutlines } from "../../../content/manifests/content-records.ts";
-import { copyOrigins } from "../../../content/manifests/lazy-copies.ts";
+import { readable, readBatch } from "../../../base/index.ts";
 import {
+  copyOrigins,
   describedManifests,
+  isChild,
+  labelsOfArtifacts,
+  listManifests,
+  listParents,
+  listRepositoryNames,
+  listTagsOf,
   type ManifestOf,
   manifestLinks,
+  manifestOutlines,
+  readModelFormats,
+  readSeenPushes,
+  readTagState,
   tagRecords,
   tagsRange,
-} from "../../../content/manifests/manifest-records.ts";
-import { listManifests } from "../../../content/manifests/manifests.ts";
-import { readModelFormats } from "../../../content/manifests/model-formats.ts";
-import { listRepositoryNames } from "../../../content/repositories/repositories.ts";
-import { readSeenPushes, readTagState } from "../../../content/tags/tag-versions.ts";
-import { listTagsOf } from "../../../content/tags/tags.ts";
+} from "../../../content/index.ts";
 import {
   destinationOf,
   type Filters,

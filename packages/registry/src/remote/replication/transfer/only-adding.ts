@@ -3,7 +3,7 @@
 import { err } from "@sampan/env";
 import { formatReference, verifyDigest } from "@sampan/oci/model";
 import type { RemoteFailure, RemoteRepository } from "@sampan/oci/remote";
-import { type HoldReason, waitingText } from "../../../base/meta/hold.ts";
+import { type HoldReason, waitingText } from "../../../base/index.ts";
 
 export function heldFailure(what: string, hold: HoldReason): RemoteFailure {
   const message = `${what} is ${waitingText(hold)}`;

@@ -1,8 +1,7 @@
 // The source repository that each name at a policy's destination belongs to (owners.ts).
 
 import type { RepositoryName } from "@sampan/oci/model";
-import { repository } from "../../../base/meta/key-formats.ts";
-import { json, table } from "../../../base/meta/table.ts";
+import { json, repository, table } from "../../../base/index.ts";
 import { policyPart } from "../keys.store.ts";
 
 /** The repository in the key is the destination's. */

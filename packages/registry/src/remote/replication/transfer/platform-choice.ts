@@ -14,7 +14,7 @@ import {
   parseManifest,
 } from "@sampan/oci/model";
 import { platformOfConfig, type RemoteManifest, type RemoteRepository } from "@sampan/oci/remote";
-import { modelFormatOf } from "../../../base/core/model-format.ts";
+import { modelFormatOf } from "../../../base/index.ts";
 import { isImageType, subjectOfTag } from "../policies/filters.core.ts";
 import {
   chosenChildren,

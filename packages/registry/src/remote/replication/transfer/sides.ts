@@ -9,14 +9,18 @@ import {
   tagVersionAheadMsMax,
 } from "@sampan/oci/model";
 import type { CopyFailure, RemoteRepository } from "@sampan/oci/remote";
-import { type ProjectName, projectOf } from "../../../base/core/project-name.ts";
-import { type HoldReason, readReasonToWait } from "../../../base/meta/hold.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
-import { sharedProject } from "../../../base/settings/projects/local-names.store.ts";
-import { findProject, type OnCreated } from "../../../base/settings/projects/projects.store.ts";
-import { readConfiguration } from "../../../base/settings/system/configuration.store.ts";
-import type { OpenLocalRepository } from "../../../content/repositories/local-repository.ts";
-import { lazyTagOf } from "../../../content/tags/lazy-tags.ts";
+import {
+  findProject,
+  type HoldReason,
+  type OnCreated,
+  type ProjectName,
+  projectOf,
+  readConfiguration,
+  readReasonToWait,
+  sharedProject,
+  withSnapshot,
+} from "../../../base/index.ts";
+import { lazyTagOf, type OpenLocalRepository } from "../../../content/index.ts";
 import { proxyNamesOf } from "../../proxy-cache/names.core.ts";
 import type { RegistryConnection } from "../../registries/client.ts";
 import type { Connect } from "../../registries/connection.ts";
@@ -35,7 +39,7 @@ export interface ReplicationDeps {
   readonly store: Store;
   readonly connect: Connect;
   readonly localRepository: OpenLocalRepository;
-  /** Creates a project with the default settings. Default rules would delete replicas, or freeze their tags. */
+  /** Applies only the default settings. Default rules would delete replicas, or freeze their tags. */
   readonly createProject: (
     creation: ReplicaProject,
     onCreated: OnCreated,

@@ -9,7 +9,7 @@ import {
   type RemoteRepository,
   referrersTag,
 } from "@sampan/oci/remote";
-import { modelFormatOf } from "../../../base/core/model-format.ts";
+import { modelFormatOf } from "../../../base/index.ts";
 import type { Found } from "../deletion/ownership.core.ts";
 import { type ArtifactKind, type Filters, isImageType } from "../policies/filters.core.ts";
 import { type CopyItem, nameOf, referenceOf } from "./item.core.ts";

@@ -6,13 +6,16 @@ import { RateLimiter, Semaphore } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Store } from "@sampan/kv/txn";
 import { type Digest, formatReference, type RepositoryName, type Tag } from "@sampan/oci/model";
-import type { RemoteRepository } from "@sampan/oci/remote";
-import { copyArtifact, createMountCache } from "@sampan/oci/remote";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
-import { hasCopies } from "../../../content/manifests/lazy-copies.ts";
-import { lastPushMs } from "../../../content/manifests/repeated-pushes.ts";
-import { baseTagOf, lazyTagOf, resolveLazyTag } from "../../../content/tags/lazy-tags.ts";
-import { readTagState } from "../../../content/tags/tag-versions.ts";
+import { copyArtifact, createMountCache, type RemoteRepository } from "@sampan/oci/remote";
+import { withSnapshot } from "../../../base/index.ts";
+import {
+  baseTagOf,
+  hasCopies,
+  lastPushMs,
+  lazyTagOf,
+  readTagState,
+  resolveLazyTag,
+} from "../../../content/index.ts";
 import type { RegistryConnection } from "../../registries/client.ts";
 import { CopyRecords } from "../deletion/copy-records.ts";
 import { replicateDeletion } from "../deletion/deletion.ts";

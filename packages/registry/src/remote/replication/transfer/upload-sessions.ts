@@ -3,7 +3,7 @@
 import type { Store } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import type { UploadSessionStore } from "@sampan/oci/remote";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import { withSnapshot } from "../../../base/index.ts";
 import type { RegistryConnection } from "../../registries/client.ts";
 import type { PolicyLease } from "../workers/lease.ts";
 import type { Sides } from "./sides.ts";

@@ -1,7 +1,6 @@
 // The unfinished uploads of each policy, so that a later attempt continues them.
 
-import { digest, repository } from "../../../base/meta/key-formats.ts";
-import { json, table } from "../../../base/meta/table.ts";
+import { digest, json, repository, table } from "../../../base/index.ts";
 import { policyPart } from "../keys.store.ts";
 
 export const policyUploads = table({

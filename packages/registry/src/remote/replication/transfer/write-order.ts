@@ -3,7 +3,7 @@
 import { type Env, ok, trustedTime } from "@sampan/env";
 import { computeDigest, type Digest, type Tag } from "@sampan/oci/model";
 import type { RemoteRepository } from "@sampan/oci/remote";
-import { winsByAge } from "../../../content/tags/tag-ages.core.ts";
+import { winsByAge } from "../../../content/index.ts";
 import type { CopyItem } from "./item.core.ts";
 import { type Answer, lookUp } from "./lookups.ts";
 import type { Choice, Choosing } from "./platform-choice.ts";

@@ -5,8 +5,16 @@
 import { isDueAt } from "@sampan/env";
 import type { Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { type KeyFormat, repository, text, u8, u32 } from "../../../base/meta/key-formats.ts";
-import { json, type Repair, table } from "../../../base/meta/table.ts";
+import {
+  json,
+  type KeyFormat,
+  type Repair,
+  repository,
+  table,
+  text,
+  u8,
+  u32,
+} from "../../../base/index.ts";
 import { policyPart } from "../keys.store.ts";
 
 export interface NewChange {

@@ -3,16 +3,14 @@
 import type { Env } from "@sampan/env";
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import { proxyCacheActor } from "../../../base/events/actor.ts";
 import {
   consumersOfTable,
   type EventConsumer,
   type EventConsumerGroup,
-} from "../../../base/events/consumer.ts";
-import type { LogEvent } from "../../../base/events/event.ts";
-import { copyChangeIn } from "../../../content/manifests/copy-events.ts";
-import { resolveLazyTag } from "../../../content/tags/lazy-tags.ts";
-import { listTagsOf } from "../../../content/tags/tags.ts";
+  type LogEvent,
+  proxyCacheActor,
+} from "../../../base/index.ts";
+import { copyChangeIn, listTagsOf, resolveLazyTag } from "../../../content/index.ts";
 import { policyCopies } from "../deletion/copies.store.ts";
 import { forgetCopy } from "../deletion/copy-records.ts";
 import {

@@ -1,7 +1,7 @@
 // Decides which queued changes wait for the hold (base/meta/hold.ts).
 
 import type { Reader } from "@sampan/kv/txn";
-import { type Hold, type HoldReason, reasonToWait } from "../../../base/meta/hold.ts";
+import { type Hold, type HoldReason, reasonToWait } from "../../../base/index.ts";
 import type { Filters } from "../policies/filters.core.ts";
 import type { Policy } from "../policies/policy.core.ts";
 import { readPushTimes, selectChange } from "../transfer/local-source.store.ts";

@@ -1,7 +1,6 @@
 // The record of the lease that makes one process the only writer of a policy (lease.ts).
 
-import type { LeaseSeen } from "../../../base/jobs/jobs.core.ts";
-import { json, table } from "../../../base/meta/table.ts";
+import { json, type LeaseSeen, table } from "../../../base/index.ts";
 import { policyPart } from "../keys.store.ts";
 
 export interface LeaseRecord extends LeaseSeen {

@@ -6,8 +6,7 @@
 
 import { type Env, errorMessage, type Timer } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
-import { giveUpMs, renewMs } from "../../../base/jobs/jobs.core.ts";
-import { isStoreFailure } from "../../../base/meta/outcome.ts";
+import { giveUpMs, isStoreFailure, renewMs } from "../../../base/index.ts";
 import { type LeaseRecord, policyLeases } from "./lease.store.ts";
 
 interface LeaseDeps {

@@ -3,10 +3,13 @@
 
 import { ok, type Result } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
-import type { Actor } from "../../../base/events/actor.ts";
-import { isPaused } from "../../../base/jobs/queues.ts";
-import { type CommitFailure, runTransaction } from "../../../base/meta/outcome.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
+import {
+  type Actor,
+  type CommitFailure,
+  isPaused,
+  runTransaction,
+  withSnapshot,
+} from "../../../base/index.ts";
 import { listExecutions, putExecution } from "../executions/executions.store.ts";
 import { findPolicy, listPolicies, replicationJob } from "../policies/policies.store.ts";
 import { followsEvents } from "../policies/policy.core.ts";

@@ -3,12 +3,16 @@
 
 import { AssertionError, type Env, errorMessage, withAnySignal } from "@sampan/env";
 import { Wakeup } from "@sampan/env/async";
-import { takeoverMs } from "../../../base/jobs/jobs.core.ts";
-import { readHold, scopeKey } from "../../../base/meta/hold.ts";
-import { LeaseWatch } from "../../../base/meta/leases.ts";
-import { type Fail, loop } from "../../../base/meta/loop.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
-import { listValues } from "../../../base/meta/table-scans.ts";
+import {
+  type Fail,
+  LeaseWatch,
+  listValues,
+  loop,
+  readHold,
+  scopeKey,
+  takeoverMs,
+  withSnapshot,
+} from "../../../base/index.ts";
 import { purgePolicy } from "../executions/history.ts";
 import type { PolicyContext } from "../executions/tasks.ts";
 import { findPolicy } from "../policies/policies.store.ts";

@@ -9,12 +9,13 @@ import {
   type Effect,
   type Hold,
   heldMsMax,
+  listValues,
   readHold,
   reasonToWait,
+  scanValues,
   scopeKey,
-} from "../../../base/meta/hold.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
-import { listValues, scanValues } from "../../../base/meta/table-scans.ts";
+  withSnapshot,
+} from "../../../base/index.ts";
 import { sweepCopies } from "../deletion/copy-records.ts";
 import { retryBatch, runBatch, runComparison } from "../executions/event-run.ts";
 import type { ReplicationExecution } from "../executions/execution.core.ts";

@@ -2,7 +2,7 @@
 
 import type { Gap } from "@sampan/scanner/coverage";
 import type { Inventory } from "@sampan/scanner/model";
-import type { StoredGaps } from "../../../content/assessments/scan-types.core.ts";
+import type { StoredGaps } from "../../../content/index.ts";
 
 /** Returns the gaps of a built-in scan. In archives without a program, finding nothing is no gap. */
 export function gapsOfScan(

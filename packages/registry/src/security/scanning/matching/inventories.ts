@@ -10,24 +10,28 @@ import type { Reader, Store } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import type { LayerIndex, LayerIndexer } from "@sampan/scanner/layers";
 import { type Inventory, ScanError } from "@sampan/scanner/model";
-import type { BlobBody, BlobStore } from "../../../base/blobs/blobs.ts";
-import { modelFormatOf } from "../../../base/core/model-format.ts";
-import { cacheLimit } from "../../../base/meta/cache-limit.ts";
-import { runTransaction } from "../../../base/meta/outcome.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
-import type { ArtifactContent } from "../../../content/artifacts/artifact-content.store.ts";
 import {
+  type BlobBody,
+  type BlobStore,
+  cacheLimit,
+  modelFormatOf,
+  runTransaction,
+  withSnapshot,
+} from "../../../base/index.ts";
+import {
+  type ArtifactContent,
   decodeCompressed,
   encodeCompressed,
-} from "../../../content/assessments/compressed.store.ts";
-import { type LayerList, layerIndexes } from "../../../content/assessments/scan-records.store.ts";
-import { heldBlobs } from "../../../content/blobs/manifest-blobs.ts";
-import { mayHoldProgram } from "../../../content/blobs/programs.ts";
-import { reportSuspect } from "../../../content/damage/verification.ts";
-import { locateBlobs } from "../../../content/manifests/batch-lookups.ts";
-import { outlineOf } from "../../../content/manifests/content-records.ts";
-import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
-import { findListedManifest } from "../../../content/manifests/manifests.ts";
+  findListedManifest,
+  heldBlobs,
+  type LayerList,
+  layerIndexes,
+  locateBlobs,
+  type ManifestOf,
+  mayHoldProgram,
+  outlineOf,
+  reportSuspect,
+} from "../../../content/index.ts";
 import { isDocumentLayer, isRunnableImage } from "../scan.core.ts";
 import { verifyLayer } from "./verified-layer.ts";
 

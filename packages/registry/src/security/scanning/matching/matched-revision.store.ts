@@ -2,8 +2,7 @@
 // record. A scan that stores an older summary meanwhile lowers it, so that no record is missed.
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
-import { single } from "../../../base/meta/key-formats.ts";
-import { json, table } from "../../../base/meta/table.ts";
+import { json, single, table } from "../../../base/index.ts";
 import { readFeedRevision } from "../../advisories/advisories.store.ts";
 
 export interface MatchedRevision {

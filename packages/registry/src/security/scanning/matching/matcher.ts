@@ -11,7 +11,7 @@ import {
   type Inventory,
   ScanError,
 } from "@sampan/scanner/model";
-import { cacheLimit } from "../../../base/meta/cache-limit.ts";
+import { cacheLimit } from "../../../base/index.ts";
 import type { Advisories } from "../../advisories/advisories.job.ts";
 import {
   type FeedCoverage,

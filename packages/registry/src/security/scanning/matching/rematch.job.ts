@@ -7,18 +7,23 @@
 import { type Env, errorCode, errorMessage, IoError, ok } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { ScanError } from "@sampan/scanner/model";
-import { type Loop, longRounds, loop } from "../../../base/meta/loop.ts";
-import { runTransaction } from "../../../base/meta/outcome.ts";
-import { snapshotPerRead, withSnapshot } from "../../../base/meta/snapshot.ts";
-import type { Row } from "../../../base/meta/table.ts";
+import {
+  type Loop,
+  longRounds,
+  loop,
+  type Row,
+  runTransaction,
+  snapshotPerRead,
+  withSnapshot,
+} from "../../../base/index.ts";
 import {
   type LayerList,
   layerLists,
+  type ManifestOf,
   type ScanRecord,
+  type ScanResult,
   scanRecords,
-} from "../../../content/assessments/scan-records.store.ts";
-import type { ScanResult } from "../../../content/assessments/scan-types.core.ts";
-import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
+} from "../../../content/index.ts";
 import { readChangedKeys, readFeedRevision } from "../../advisories/advisories.store.ts";
 import { gapsOfScan } from "../coverage/gaps.core.ts";
 import { mergeIndexSummaries } from "../reports/index-summaries.ts";

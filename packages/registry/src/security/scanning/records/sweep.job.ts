@@ -3,19 +3,24 @@
 
 import { ok } from "@sampan/env";
 import type { Entry, Key, Range, Store, Transaction } from "@sampan/kv/txn";
-import { listExecutions, sweepExecutions } from "../../../base/jobs/executions.ts";
-import { jobExecutions } from "../../../base/jobs/records.store.ts";
-import { type Loop, loop } from "../../../base/meta/loop.ts";
-import { runTransaction } from "../../../base/meta/outcome.ts";
-import { scanPages } from "../../../base/meta/scan-pages.ts";
-import { snapshotPerRead, withSnapshot } from "../../../base/meta/snapshot.ts";
 import {
+  jobExecutions,
+  type Loop,
+  listExecutions,
+  loop,
+  runTransaction,
+  scanPages,
+  snapshotPerRead,
+  sweepExecutions,
+  withSnapshot,
+} from "../../../base/index.ts";
+import {
+  blobRecords,
   deletedScans,
   layerIndexes,
   scanAllProgress,
   scanRecords,
-} from "../../../content/assessments/scan-records.store.ts";
-import { blobRecords } from "../../../content/blobs/blob-records.ts";
+} from "../../../content/index.ts";
 import { vendorOf } from "../scans/scan-queue.ts";
 
 const intervalMs = 15 * 60_000;

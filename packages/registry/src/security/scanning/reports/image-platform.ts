@@ -1,9 +1,11 @@
 // Reads the platform of an image from its config.
 
 import type { Reader } from "@sampan/kv/txn";
-import type { ArtifactContent } from "../../../content/artifacts/artifact-content.store.ts";
-import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
-import { findListedManifest } from "../../../content/manifests/manifests.ts";
+import {
+  type ArtifactContent,
+  findListedManifest,
+  type ManifestOf,
+} from "../../../content/index.ts";
 import type { ImagePlatform } from "../scan-services.ts";
 
 /** The platform of an image with a larger config is unknown. */

@@ -10,7 +10,7 @@ import type {
   ScanResult,
   ScanStatus,
   ScanSummary,
-} from "../../../content/assessments/scan-types.core.ts";
+} from "../../../content/index.ts";
 import { gapsOf, storeGaps } from "../coverage/gaps.core.ts";
 import { isInProgress } from "../scan.core.ts";
 

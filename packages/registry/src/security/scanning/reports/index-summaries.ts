@@ -3,15 +3,15 @@
 import { IoError, ok } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { Gap } from "@sampan/scanner/coverage";
-import { runTransaction } from "../../../base/meta/outcome.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
-import { type IndexRecord, scanRecords } from "../../../content/assessments/scan-records.store.ts";
-import type {
-  MergedSummary,
-  ReportedFinding,
-} from "../../../content/assessments/scan-types.core.ts";
-import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
-import { referenceRows } from "../../../content/references.ts";
+import { runTransaction, withSnapshot } from "../../../base/index.ts";
+import {
+  type IndexRecord,
+  type ManifestOf,
+  type MergedSummary,
+  type ReportedFinding,
+  referenceRows,
+  scanRecords,
+} from "../../../content/index.ts";
 import { findingsMax, summarize } from "../scan.core.ts";
 import type { Reports } from "../scan-services.ts";
 import { readImageRecords } from "../scans/scan-status.ts";

@@ -3,16 +3,15 @@
 import type { Digest } from "@sampan/oci/model";
 import type { Coverage } from "@sampan/scanner/coverage";
 import { severityRank } from "@sampan/scanner/model";
-import { projectIn, read, reply, route } from "../../../access/api/route.ts";
-import { type ApiReport, type ApiReportItem, reportsSchema } from "../../../base/schema/index.ts";
-import { isoTime } from "../../../base/schema/time.ts";
-import { reportTypeOf } from "../../../content/artifacts/artifact.api.ts";
+import { projectIn, read, reply, route } from "../../../access/index.ts";
+import { type ApiReport, type ApiReportItem, isoTime, reportsSchema } from "../../../base/index.ts";
 import {
   artifactAt,
   artifactParams,
   artifactPath,
-} from "../../../content/artifacts/path-params.api.ts";
-import type { ReportedFinding } from "../../../content/assessments/scan-types.core.ts";
+  type ReportedFinding,
+  reportTypeOf,
+} from "../../../content/index.ts";
 import { markFindings } from "../../vulnerability-policy/exemptions.ts";
 import type { Exemption } from "../../vulnerability-policy/policy.core.ts";
 import { gapsOf, upcomingGapsAt } from "../coverage/gaps.core.ts";

@@ -4,16 +4,14 @@
 import type { Clock } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Reader } from "@sampan/kv/txn";
-import { cacheLimit } from "../../../base/meta/cache-limit.ts";
-import { inProject } from "../../../base/meta/keys.ts";
-import { readable } from "../../../base/meta/record-bytes.ts";
-import type { ArtifactContent } from "../../../content/artifacts/artifact-content.store.ts";
+import { cacheLimit, inProject, readable } from "../../../base/index.ts";
 import {
+  type ArtifactContent,
   externalFindings,
   layerLists,
+  type ManifestOf,
   scanRecords,
-} from "../../../content/assessments/scan-records.store.ts";
-import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
+} from "../../../content/index.ts";
 import { readFeedRevision } from "../../advisories/advisories.store.ts";
 import { gapsOf, gapsOfScan, reasonsAt } from "../coverage/gaps.core.ts";
 import type { Inventories } from "../matching/inventories.ts";

@@ -1,9 +1,8 @@
 // Renders scans as the `scan_overview` of artifacts.
 
 import type { Gap } from "@sampan/scanner/coverage";
-import type { ApiScanSummary } from "../../../base/schema/index.ts";
-import { isoTime } from "../../../base/schema/time.ts";
-import type { Scan } from "../../../content/assessments/scan-types.core.ts";
+import { type ApiScanSummary, isoTime } from "../../../base/index.ts";
+import type { Scan } from "../../../content/index.ts";
 import { gapsOf, reasonsAt } from "../coverage/gaps.core.ts";
 import { isInProgress, severityOf } from "../scan.core.ts";
 

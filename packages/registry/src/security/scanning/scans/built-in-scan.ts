@@ -3,10 +3,14 @@
 
 import type { Transaction } from "@sampan/kv/txn";
 import type { NeededEcosystems } from "@sampan/scanner/coverage";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
-import { externalFindings, layerLists } from "../../../content/assessments/scan-records.store.ts";
-import type { ScannerInfo, ScanResult } from "../../../content/assessments/scan-types.core.ts";
-import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
+import { withSnapshot } from "../../../base/index.ts";
+import {
+  externalFindings,
+  layerLists,
+  type ManifestOf,
+  type ScannerInfo,
+  type ScanResult,
+} from "../../../content/index.ts";
 import type { Advisories } from "../../advisories/advisories.job.ts";
 import { gapsOfScan } from "../coverage/gaps.core.ts";
 import { encodeKeyHashes } from "../matching/key-hashes.core.ts";

@@ -1,10 +1,12 @@
 // The event that ends a vulnerability scan or the generation of an SBOM.
 
 import type { Transaction } from "@sampan/kv/txn";
-import { createOutbox } from "../../../base/events/outbox.ts";
-import type { ImageRecord as SbomRecord } from "../../../content/assessments/sbom-types.core.ts";
-import type { ImageRecord } from "../../../content/assessments/scan-records.store.ts";
-import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
+import { createOutbox } from "../../../base/index.ts";
+import type {
+  ImageScanRecord,
+  ManifestOf,
+  ImageSbomRecord as SbomRecord,
+} from "../../../content/index.ts";
 import { gapsOf, reasonsAt } from "../coverage/gaps.core.ts";
 import { severityOf } from "../scan.core.ts";
 
@@ -12,7 +14,7 @@ import { severityOf } from "../scan.core.ts";
 export function emitScanFinished(
   transaction: Transaction,
   { repository, digest }: ManifestOf,
-  record: ImageRecord | SbomRecord,
+  record: ImageScanRecord | SbomRecord,
 ): void {
   const { status, reportId, startMs, endMs, operator = "system" } = record;
   if (status === "Pending" || status === "Running") return;
@@ -29,7 +31,7 @@ export function emitScanFinished(
   });
 }
 
-function reportOf(record: ImageRecord | SbomRecord): object {
+function reportOf(record: ImageScanRecord | SbomRecord): object {
   if ("documents" in record) {
     const scanner = { name: "Sampan", vendor: "Sampan", version: record.documents?.version };
     return { sbom_digest: record.documents?.spdx, scanner };

@@ -3,12 +3,12 @@
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, Manifest } from "@sampan/oci/model";
 import { ScanError } from "@sampan/scanner/model";
-import { modelFormatOf } from "../../../base/core/model-format.ts";
-import type { ArtifactContent } from "../../../content/artifacts/artifact-content.store.ts";
+import { modelFormatOf } from "../../../base/index.ts";
 import {
+  type ArtifactContent,
   describedManifests,
   type ManifestOf,
-} from "../../../content/manifests/manifest-records.ts";
+} from "../../../content/index.ts";
 import { isRunnableImage } from "../scan.core.ts";
 
 /** One transaction queues the scans of all images of an index. */

@@ -1,22 +1,34 @@
 // Harbor's operations that start, schedule and stop a scan of all artifacts and report its progress.
 
-import { scheduleState } from "../../../access/api/audit-state.ts";
-import { commitFailed, failed } from "../../../access/api/failure.ts";
-import type { ApiReply, ApiRequest, Audit, Context } from "../../../access/api/route.ts";
-import { read, reply, route } from "../../../access/api/route.ts";
-import { requestActor } from "../../../access/api/system-job.ts";
-import { listExecutions, stopExecution } from "../../../base/jobs/executions.ts";
-import { isFinal } from "../../../base/jobs/jobs.core.ts";
-import { jobSchedules, type Trigger } from "../../../base/jobs/records.store.ts";
-import { removeSchedule, setSchedule } from "../../../base/jobs/schedules.ts";
-import type { ApiScanAllStats, ApiScheduleRequest } from "../../../base/schema/index.ts";
 import {
+  type ApiReply,
+  type ApiRequest,
+  type Audit,
+  type Context,
+  commitFailed,
+  failed,
+  read,
+  reply,
+  requestActor,
+  route,
+  scheduleState,
+} from "../../../access/index.ts";
+import {
+  type ApiScanAllStats,
+  type ApiScheduleRequest,
   apiBase,
+  isFinal,
+  isoTime,
+  jobSchedules,
+  listExecutions,
+  removeSchedule,
   scanAllScheduleSchema,
   scanAllStatsSchema,
   scheduleRequestSchema,
-} from "../../../base/schema/index.ts";
-import { isoTime } from "../../../base/schema/time.ts";
+  setSchedule,
+  stopExecution,
+  type Trigger,
+} from "../../../base/index.ts";
 import {
   countScans,
   scanAll,

@@ -5,31 +5,38 @@
 
 import { err, IoError, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
-import { type ProjectName, projectOf } from "../../../base/core/project-name.ts";
-import { type Actor, emitJobEvent } from "../../../base/events/actor.ts";
 import {
+  type Actor,
   addExecution,
+  type CommitFailure,
+  type Execution,
+  emitJobEvent,
+  findProject,
+  isFinal,
+  type JobKind,
+  jobExecutions,
+  keyAfter,
   lineUpForJobNumbers,
   listExecutions,
-} from "../../../base/jobs/executions.ts";
-import type { JobKind } from "../../../base/jobs/job-kind.ts";
-import { isFinal, noTasks, type TaskCounts } from "../../../base/jobs/jobs.core.ts";
-import { type Execution, jobExecutions } from "../../../base/jobs/records.store.ts";
-import { keyAfter, under } from "../../../base/meta/keys.ts";
-import { type CommitFailure, runTransaction } from "../../../base/meta/outcome.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
-import { projectSetting } from "../../../base/schema/project-settings.ts";
-import { readMinimums } from "../../../base/settings/policies/policy.store.ts";
-import { findProject } from "../../../base/settings/projects/projects.store.ts";
+  noTasks,
+  type ProjectName,
+  projectOf,
+  projectSetting,
+  readMinimums,
+  runTransaction,
+  type TaskCounts,
+  under,
+  withSnapshot,
+} from "../../../base/index.ts";
 import {
-  type ImageRecord,
+  type ImageScanRecord,
+  isChild,
+  type ManifestOf,
+  manifestLinks,
   type ScanAllProgress,
+  type ScanStatus,
   scanAllProgress,
-} from "../../../content/assessments/scan-records.store.ts";
-import type { ScanStatus } from "../../../content/assessments/scan-types.core.ts";
-import { isChild } from "../../../content/manifests/artifact-visibility.ts";
-import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
-import { manifestLinks } from "../../../content/manifests/manifest-records.ts";
+} from "../../../content/index.ts";
 import { type QueueDeps, queueScan, stopImages } from "./scan-queue.ts";
 import { isUnfinished, readCurrentRecords } from "./scan-status.ts";
 
@@ -197,7 +204,7 @@ async function step(
   const manifests = limit > 0 ? await listManifests(transaction, page) : [];
   if (limit > 0 && manifests.length === 0) progress.isListed = true;
   const isFirstOnly = execution.vendor.id === firstScansVendor.id;
-  const skip = (record: ImageRecord | null): boolean =>
+  const skip = (record: ImageScanRecord | null): boolean =>
     (record !== null && (isFirstOnly || record.startMs > execution.startMs)) ||
     isUnfinished(record);
   for (const manifest of manifests) {

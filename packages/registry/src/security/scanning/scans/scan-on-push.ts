@@ -5,14 +5,19 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { projectOf } from "../../../base/core/project-name.ts";
-import type { EventConsumer } from "../../../base/events/consumer.ts";
-import type { LogEvent } from "../../../base/events/event.ts";
-import { isOnFor } from "../../../base/settings/policies/policy.store.ts";
-import { findProject } from "../../../base/settings/projects/projects.store.ts";
-import { type ImageRecord, scanRecords } from "../../../content/assessments/scan-records.store.ts";
-import { manifestOutlines } from "../../../content/manifests/content-records.ts";
-import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
+import {
+  type EventConsumer,
+  findProject,
+  isOnFor,
+  type LogEvent,
+  projectOf,
+} from "../../../base/index.ts";
+import {
+  type ImageScanRecord,
+  type ManifestOf,
+  manifestOutlines,
+  scanRecords,
+} from "../../../content/index.ts";
 import { indexesOf } from "../../vulnerability-policy/exemptions.ts";
 import { queueFirstScans } from "./scan-all.job.ts";
 import { type QueueDeps, queueScan, summarizeIndex } from "./scan-queue.ts";
@@ -59,7 +64,7 @@ function changesSettings(event: LogEvent): boolean {
   return event.resource === "system-policy" && event.name.startsWith("minimums:");
 }
 
-function isScanned(record: ImageRecord | null): boolean {
+function isScanned(record: ImageScanRecord | null): boolean {
   return record?.status === "Success" || isUnfinished(record);
 }
 

@@ -6,20 +6,26 @@ import { type Env, err, errorMessage, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import { ScanError } from "@sampan/scanner/model";
-import { projectOf } from "../../../base/core/project-name.ts";
-import type { Actor } from "../../../base/events/actor.ts";
-import { addExecution, lineUpForJobNumbers, stopAll } from "../../../base/jobs/executions.ts";
-import { jobTasks, type Vendor } from "../../../base/jobs/records.store.ts";
-import { readLog } from "../../../base/jobs/runs.ts";
-import { runTransaction } from "../../../base/meta/outcome.ts";
-import type { ArtifactContent } from "../../../content/artifacts/artifact-content.store.ts";
-import { type ImageRecord, scanRecords } from "../../../content/assessments/scan-records.store.ts";
-import { isGenerated } from "../../../content/manifests/lazy-copies.ts";
 import {
+  type Actor,
+  addExecution,
+  jobTasks,
+  lineUpForJobNumbers,
+  projectOf,
+  readLog,
+  runTransaction,
+  stopAll,
+  type Vendor,
+} from "../../../base/index.ts";
+import {
+  type ArtifactContent,
   describedManifests,
+  type ImageScanRecord,
+  isGenerated,
   type ManifestOf,
   manifestLinks,
-} from "../../../content/manifests/manifest-records.ts";
+  scanRecords,
+} from "../../../content/index.ts";
 import type { ScanOutcome, ScanRefusal, ScanRequest, SelectScanner } from "../scan-services.ts";
 import { emitScanFinished } from "./finished-event.store.ts";
 import { findRunnableImages } from "./runnable-images.store.ts";
@@ -64,7 +70,7 @@ export async function queueScan(
   deps: QueueDeps,
   transaction: Transaction,
   request: ScanRequest,
-  skip: (record: ImageRecord | null) => boolean,
+  skip: (record: ImageScanRecord | null) => boolean,
 ): Promise<Result<QueuedScan, ScanRefusal>> {
   const [found, isCopy] = await Promise.all([
     findTargets(deps, transaction, request),

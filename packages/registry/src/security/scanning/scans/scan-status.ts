@@ -3,14 +3,14 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { jobTasks } from "../../../base/jobs/records.store.ts";
+import { jobTasks } from "../../../base/index.ts";
 import {
-  type ImageRecord,
+  type ImageScanRecord,
+  type ManifestOf,
+  type Scan,
   type ScanRecord,
   scanRecords,
-} from "../../../content/assessments/scan-records.store.ts";
-import type { Scan } from "../../../content/assessments/scan-types.core.ts";
-import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
+} from "../../../content/index.ts";
 import { aggregateScans } from "../reports/index-scan.core.ts";
 import { isInProgress } from "../scan.core.ts";
 
@@ -40,7 +40,7 @@ export async function withTaskStatus(
   });
 }
 
-export function isUnfinished(record: ScanRecord | null): record is ImageRecord {
+export function isUnfinished(record: ScanRecord | null): record is ImageScanRecord {
   return record?.type === "image" && isInProgress(record.status);
 }
 
@@ -49,7 +49,7 @@ export async function readImageRecords(
   reader: Reader,
   repository: RepositoryName,
   digests: readonly Digest[],
-): Promise<(ImageRecord | null)[]> {
+): Promise<(ImageScanRecord | null)[]> {
   const manifests = digests.map((digest) => ({ repository, digest }));
   const records = await readCurrentRecords(reader, manifests);
   return records.map((record) => (record?.type === "image" ? record : null));
@@ -66,7 +66,7 @@ export async function readScans(
   const manifests = digests.map((digest) => ({ repository, digest }));
   const records = await readCurrentRecords(reader, manifests);
   const children = records.flatMap((record) => (record?.type === "index" ? record.children : []));
-  const images = new Map<Digest, ImageRecord | null>();
+  const images = new Map<Digest, ImageScanRecord | null>();
   for (let start = 0; start < children.length; start += childrenPerRead) {
     const batch = children.slice(start, start + childrenPerRead);
     const found = await readImageRecords(reader, repository, batch);
@@ -81,6 +81,13 @@ export async function readScans(
   });
 }
 
-export function scanOf({ reportId, status, message, startMs, endMs, result }: ImageRecord): Scan {
+export function scanOf({
+  reportId,
+  status,
+  message,
+  startMs,
+  endMs,
+  result,
+}: ImageScanRecord): Scan {
   return { reportId, status, message, startMs, endMs, result, children: null };
 }

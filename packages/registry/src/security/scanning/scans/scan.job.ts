@@ -5,20 +5,24 @@
 import { errorMessage, IoError, ok } from "@sampan/env";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { ScanError } from "@sampan/scanner/model";
-import { projectOf } from "../../../base/core/project-name.ts";
-import { type JobContext, type JobKind, JobPostponed } from "../../../base/jobs/job-kind.ts";
-import type { Attributes } from "../../../base/jobs/records.store.ts";
-import { runTransaction } from "../../../base/meta/outcome.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
-import { encodeCompressed } from "../../../content/assessments/compressed.store.ts";
 import {
+  type Attributes,
+  type JobContext,
+  type JobKind,
+  JobPostponed,
+  projectOf,
+  runTransaction,
+  withSnapshot,
+} from "../../../base/index.ts";
+import {
+  encodeCompressed,
   externalFindings,
-  type ImageRecord,
+  type ImageScanRecord,
   layerLists,
+  type ManifestOf,
   scanRecords,
-} from "../../../content/assessments/scan-records.store.ts";
-import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
-import { statManifest } from "../../../content/manifests/manifests.ts";
+  statManifest,
+} from "../../../content/index.ts";
 import { gapsOf, reasonsAt } from "../coverage/gaps.core.ts";
 import { matchedRevision } from "../matching/matched-revision.store.ts";
 import { findAncestors, mergeIndexSummaries } from "../reports/index-summaries.ts";
@@ -103,7 +107,7 @@ async function scanImage(deps: ScanJobDeps, run: Run): Promise<void> {
 async function updateRecord(
   { store }: ScanJobDeps,
   { manifest, reportId }: Run,
-  change: Partial<ImageRecord>,
+  change: Partial<ImageScanRecord>,
   write?: Scanned["write"],
 ): Promise<boolean> {
   const updated = await runTransaction<boolean, never>(store, async (transaction, attempt) => {

@@ -1,20 +1,28 @@
 // Harbor's operations that start and stop the scan of an artifact and return its log.
 
 import { err, ok, type Result } from "@sampan/env";
-import { authorize } from "../../../access/api/authorization.ts";
-import { commitFailed, failed } from "../../../access/api/failure.ts";
-import type { ApiReply, ApiRequest, Context } from "../../../access/api/route.ts";
-import { projectIn, read, reply, route } from "../../../access/api/route.ts";
-import { requestActor } from "../../../access/api/system-job.ts";
-import { type ApiScanType, scanTypeSchema } from "../../../base/schema/index.ts";
-import type { ArtifactParams } from "../../../content/artifacts/path-params.api.ts";
 import {
+  type ApiReply,
+  type ApiRequest,
+  authorize,
+  type Context,
+  commitFailed,
+  failed,
+  projectIn,
+  read,
+  reply,
+  requestActor,
+  route,
+} from "../../../access/index.ts";
+import { type ApiScanType, scanTypeSchema } from "../../../base/index.ts";
+import {
+  type ArtifactParams,
   artifactAt,
   artifactParams,
   artifactPath,
+  type ManifestOf,
   repositoryIn,
-} from "../../../content/artifacts/path-params.api.ts";
-import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
+} from "../../../content/index.ts";
 import type { SbomScans, ScanOutcome, Scans } from "../scan-services.ts";
 import { readScanLog, stopScan } from "./scan-queue.ts";
 

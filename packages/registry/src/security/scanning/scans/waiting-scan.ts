@@ -2,8 +2,7 @@
 // task, so it holds no job slot and survives a restart.
 
 import type { NeededEcosystems } from "@sampan/scanner/coverage";
-import { type JobContext, JobPostponed } from "../../../base/jobs/job-kind.ts";
-import type { Attributes } from "../../../base/jobs/records.store.ts";
+import { type Attributes, type JobContext, JobPostponed } from "../../../base/index.ts";
 import type { Advisories, Loading } from "../../advisories/advisories.job.ts";
 
 type Loader = Pick<Advisories, "requestLoads">;

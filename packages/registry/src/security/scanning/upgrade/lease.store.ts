@@ -1,9 +1,7 @@
 // The lease that lets one registry process at a time recompute outdated scan results. It only avoids
 // repeated work: two processes that recompute one result store the same thing.
 
-import { single } from "../../../base/meta/key-formats.ts";
-import { timedLease } from "../../../base/meta/leases.ts";
-import { json, table } from "../../../base/meta/table.ts";
+import { json, single, table, timedLease } from "../../../base/index.ts";
 
 export const recomputeLeases = table({
   prefix: ["scanning", 8],

@@ -4,13 +4,15 @@
 
 import { assert, errorMessage, IoError, ok } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
-import { type Loop, loop, type Next } from "../../../base/meta/loop.ts";
-import { runTransaction } from "../../../base/meta/outcome.ts";
-import { withSnapshot } from "../../../base/meta/snapshot.ts";
-import { isReadOnly } from "../../../base/settings/system/configuration.store.ts";
-import { scanRecords } from "../../../content/assessments/scan-records.store.ts";
-import type { ScanResult } from "../../../content/assessments/scan-types.core.ts";
-import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
+import {
+  isReadOnly,
+  type Loop,
+  loop,
+  type Next,
+  runTransaction,
+  withSnapshot,
+} from "../../../base/index.ts";
+import { type ManifestOf, type ScanResult, scanRecords } from "../../../content/index.ts";
 import { findAncestors, mergeIndexSummaries } from "../reports/index-summaries.ts";
 import type { ScannedPage } from "../scan-services.ts";
 import { type BuiltInDeps, scanWithBuiltIn } from "../scans/built-in-scan.ts";
