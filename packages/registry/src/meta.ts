@@ -30,4 +30,4 @@ export {
   whyBackupsWait,
 } from "./recovery/backup/schedule.store.ts";
 export { connect, dismissMove, judgeStore } from "./recovery/copies/copies.store.ts";
-export type { StoreLocation } from "./recovery/copies/location.core.ts";
+export { isAt, type StoreLocation } from "./recovery/copies/location.core.ts";

@@ -54,7 +54,8 @@ test("copies and moves of a data directory", async (t) => {
     const listen = addresses.get(name) ?? (await freeAddress());
     addresses.set(name, listen);
     const common = { SAMPAN_SUPERNODE_LISTEN: "off", SAMPAN_ADMIN_PASSWORD: password };
-    return await up(t, join(root, name), { ...common, SAMPAN_LISTEN: listen, ...more });
+    const own = { SAMPAN_LISTEN: listen, SAMPAN_DEPLOYMENT_NAME: "production" };
+    return await up(t, join(root, name), { ...common, ...own, ...more });
   }
   const replica = await start("replica");
   async function replicate(site: Running, tag: string, note = tag): Promise<string> {

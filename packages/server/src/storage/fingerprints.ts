@@ -8,8 +8,10 @@ import type { StoreLocation } from "@sampan/registry/meta";
 import type { Config } from "../config/config.ts";
 import type { Records } from "./records.ts";
 
+type Identity = Required<Pick<StoreLocation, "deployment" | "recognized">>;
+
 /** The ID of every deployment that cannot be identified. */
-const unidentified = [""];
+const unidentified: Identity = { deployment: [""], recognized: [""] };
 /** Such an address leads to another database on each machine. `%2F` begins the path of a socket. */
 const localDatabase = /^postgres:\/\/(?:localhost:|127\.|\[::1\]|%2F)/;
 /** A container can move to another host with its storage, and WSL gets a new network card at each boot. */
@@ -22,28 +24,39 @@ export async function locateStore(
   root = "/",
 ): Promise<StoreLocation> {
   const { path } = records.directory;
-  const named = deploymentName === null ? null : [deploymentName];
+  const onMachine = withName(await identifyMachine(root), deploymentName);
   // A copy of a file has a new creation time. A rename, a new mount or a new device number keeps it.
   const format = await stat(join(path, "FORMAT"), { bigint: true });
   const directory = {
     fingerprint: format.birthtimeNs > 0n ? `created ${format.birthtimeNs}` : `inode ${format.ino}`,
     store: await realpath(path),
-    deployment: named ?? (await identifyMachine(root)),
+    ...onMachine,
   };
   if (records.sharedBy === null) return { ...directory, directory, isShared: false };
   // The members of a cluster change without a move, and its fingerprint is its ID.
   const store = records.database?.address ?? "cluster";
   // Machines come and go around a store that runs elsewhere.
-  const deployment = localDatabase.test(store) ? directory.deployment : (named ?? unidentified);
+  const identity = localDatabase.test(store) ? onMachine : withName(unidentified, deploymentName);
   const fingerprint = records.fingerprint ?? records.sharedBy;
-  return { fingerprint, store, deployment, directory, isShared: true };
+  return { fingerprint, store, ...identity, directory, isShared: true };
+}
+
+/**
+ * A store that gets its first name on the machine where it last ran has not moved. Without a machine to
+ * compare, a first name looks like a snapshot that was named to tell it from its unnamed original.
+ */
+function withName(machine: Identity, name: string | null): Identity {
+  if (name === null) return machine;
+  const before = machine === unidentified ? [] : machine.recognized;
+  return { deployment: [name], recognized: [name, ...before] };
 }
 
 /**
  * Returns an ID for each network card. A cloned machine often keeps its machine ID and its host name, but
- * gets new hardware addresses. Addresses that are random or that software has set may change at a reboot.
+ * gets new hardware addresses. Addresses that are random or that software has set may change at a reboot,
+ * and docks come and go. If this start or the last one had no other card, the machine ID alone decides.
  */
-async function identifyMachine(root: string): Promise<readonly string[]> {
+async function identifyMachine(root: string): Promise<Identity> {
   const read = (path: string): Promise<string> =>
     readFile(join(root, path), "utf8").then(
       (text) => text.trim(),
@@ -57,9 +70,17 @@ async function identifyMachine(root: string): Promise<readonly string[]> {
   for (const name of await readdir(join(root, "sys/class/net")).catch(() => [])) {
     const card = `sys/class/net/${name}`;
     const isPermanent = has(`${card}/device`) && (await read(`${card}/addr_assign_type`)) === "0";
-    if (isPermanent) cards.push(await read(`${card}/address`));
+    const device = await realpath(join(root, card, "device")).catch(() => "");
+    // The kernel marks the PCI devices behind a Thunderbolt port as removable.
+    const isPluggedIn =
+      /\/usb\d+\//.test(device) || (await read(`${card}/device/removable`)) === "removable";
+    if (isPermanent && !isPluggedIn) cards.push(await read(`${card}/address`));
   }
   // The machine ID is confidential.
   const idOf = (card: string): string => hash("sha256", `${machine} ${card}`, "hex").slice(0, 16);
-  return (cards.length > 0 ? cards.sort() : [""]).map(idOf);
+  const [withoutCards, withCards] = [idOf(""), idOf("any")];
+  if (cards.length === 0)
+    return { deployment: [withoutCards], recognized: [withoutCards, withCards] };
+  const ids = cards.sort().map(idOf);
+  return { deployment: [...ids, withCards], recognized: [...ids, withoutCards] };
 }

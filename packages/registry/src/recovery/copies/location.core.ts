@@ -8,8 +8,10 @@ export interface Location {
   readonly fingerprint: string;
   /** The address of the database, the data directory of an embedded store, or `cluster`. */
   readonly store: string;
-  /** The IDs of the machine or Helm release in which that address has its meaning. One match is enough. */
+  /** The IDs of the machine or Helm release in which that address has its meaning. A start records them. */
   readonly deployment: readonly string[];
+  /** The IDs that this deployment may have recorded earlier, if not only those. One match is enough. */
+  readonly recognized?: readonly string[];
 }
 
 export interface StoreLocation extends Location {
@@ -24,9 +26,9 @@ export function isAt(known: KnownLocation, location: StoreLocation): boolean {
   const matches = (recorded: readonly string[], found: readonly string[]): boolean =>
     recorded.length === 0 || found.some((each) => recorded.includes(each));
   return [location, location.directory].some(
-    ({ fingerprint, store, deployment }) =>
+    ({ fingerprint, store, deployment, recognized = deployment }) =>
       fingerprint === known.fingerprint &&
       matches(known.stores, [store]) &&
-      matches(known.deployments, deployment),
+      matches(known.deployments, recognized),
   );
 }
