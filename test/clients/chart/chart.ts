@@ -225,6 +225,7 @@ const expectations: Readonly<Record<string, (manifests: readonly Manifest[]) => 
     assert.equal(variables["SAMPAN_EXTERNAL_URL"], "https://registry.example.com");
     assert.match(variables["SAMPAN_TRUSTED_PROXIES"] ?? "", /10\.0\.0\.0\/8/);
     assert.equal(variables["SAMPAN_PROXY_HOPS"], "1");
+    assert.match(variables["SAMPAN_DEPLOYMENT_NAME"] ?? "", /^[\w-]+\/sampan$/);
     const policies = manifests.filter(({ kind }) => kind === "NetworkPolicy");
     assert.deepEqual(fieldsNamed("kubernetes.io/metadata.name", policies), ["proxies"]);
     assert.equal(variables["SAMPAN_TLS_KEY"], undefined);
@@ -243,6 +244,7 @@ const expectations: Readonly<Record<string, (manifests: readonly Manifest[]) => 
     const { variables } = registryOf(manifests);
     assert.equal(variables["SAMPAN_TRUSTED_PROXIES"], "10.1.0.0/24");
     assert.equal(variables["SAMPAN_PROXY_HOPS"], undefined);
+    assert.equal(variables["SAMPAN_DEPLOYMENT_NAME"], "staging");
   },
   "postgres.yaml": (manifests) => {
     const { variables, strategy } = registryOf(manifests);

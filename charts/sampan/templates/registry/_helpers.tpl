@@ -136,7 +136,9 @@ store-client:
 {{- /* Sampan creates the subdirectory with mode 0700, apart from the volume's lost+found. */ -}}
 data: /var/lib/sampan/data
 {{- /* A snapshot of the volume or the database in another namespace or release is noticed by this name. */}}
+{{- if not (hasKey ($registry.settings | default dict) "deploymentName") }}
 deploymentName: {{ printf "%s/%s" .Release.Namespace (include "sampan.fullname" .) | quote }}
+{{- end }}
 listen: ":8080"
 adminListen: ":8081"
 insecureListen: true

@@ -3,7 +3,7 @@ registry:
   persistence: {existingClaim: my-data}
   extraVolumes: [{name: feed, configMap: {name: my-feed}}]
   extraVolumeMounts: [{name: feed, mountPath: /feed}]
-  settings: {advisoryFeed: /feed, advisoryOptIn: [Wolfi, Chainguard]}
+  settings: {deploymentName: staging, advisoryFeed: /feed, advisoryOptIn: [Wolfi, Chainguard]}
 expose:
   type: route
   host: registry.example.com
