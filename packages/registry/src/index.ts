@@ -37,8 +37,9 @@ export {
 } from "./operation/keys/feature.ts";
 export { initialise, resetPassword } from "./operation/startup/first-start.ts";
 export { refuseOldRegistries } from "./operation/system/versions.ts";
-export type { ReferenceClock } from "./recovery/clocks/feature.ts";
-export { type Arrival, searchForOriginal } from "./recovery/copies/feature.ts";
+export type { ReferenceClock } from "./recovery/clocks/reference.ts";
+export { searchForOriginal } from "./recovery/copies/search.ts";
+export type { Arrival } from "./recovery/copies/whereabouts.core.ts";
 export {
   createRegistry,
   type Registry,

@@ -1,27 +1,38 @@
 // The features of the recovery area, except backups, whose blob store the other areas need.
 
 import type { Env } from "@sampan/env";
-import type { Store } from "@sampan/kv/txn";
-import type { Feature } from "../access/index.ts";
-import type { BlobStore } from "../base/index.ts";
-import { createClocksFeature } from "./clocks/feature.ts";
-import { createComparisonFeature } from "./comparison/feature.ts";
-import { createCopiesFeature } from "./copies/feature.ts";
+import { bindChecks, clockLeap } from "@sampan/env/health";
+import { type Feature, withDeps } from "../access/index.ts";
+import { clocksRoutes } from "./clocks/clocks.api.ts";
+import { comparisonRoutes } from "./comparison/comparison.api.ts";
+import { unlistedPurges } from "./comparison/comparison.health.ts";
+import { createComparison } from "./comparison/comparison.job.ts";
+import { copiesRoutes } from "./copies/copies.api.ts";
 import { createJournalFeature } from "./journal/feature.ts";
-import { createLostCommitsFeature } from "./lost-commits/feature.ts";
-import { createNumbersFeature } from "./numbers/feature.ts";
+import type { Stores } from "./lost-commits/evidence.ts";
+import { lostCommitsRoutes } from "./lost-commits/lost-commits.api.ts";
+import { lostCommits } from "./lost-commits/lost-commits.health.ts";
+import { skipLostNumbers } from "./numbers/skipping.ts";
 
 export function createRecoveryFeatures(
   env: Env,
-  deps: { readonly store: Store; readonly blobs: BlobStore },
+  { store, blobs }: Stores,
   options: { readonly instance: string },
 ): Feature[] {
   return [
-    createLostCommitsFeature(env, deps),
-    createClocksFeature(env),
-    createCopiesFeature(),
-    createNumbersFeature(env, deps),
-    createJournalFeature(env, deps, options),
-    createComparisonFeature(env, deps),
+    {
+      routes: [
+        ...withDeps({ env, store, blobs }, lostCommitsRoutes),
+        ...clocksRoutes,
+        ...copiesRoutes,
+        ...comparisonRoutes,
+      ],
+      loops: [skipLostNumbers(env, { store, blobs }), createComparison(env, { store, blobs })],
+      healthChecks: [
+        ...bindChecks({ store }, [lostCommits, unlistedPurges]),
+        ...bindChecks({ clock: env.clock, canConfirm: true }, [clockLeap]),
+      ],
+    },
+    createJournalFeature(env, { store, blobs }, options),
   ];
 }

@@ -15,8 +15,6 @@ import { createBackupRepairSource } from "./repair-source.ts";
 import type { ReadSmallBlobs } from "./small-blobs.ts";
 import { backupStatusRoutes } from "./status.api.ts";
 
-export type { BackupHost } from "./reading.ts";
-
 export interface BackupFeature extends ContentFeature {
   readonly source: BackupSource;
   /** The blob store that the rest of the registry must use. */

@@ -4,6 +4,7 @@
 import type { Env } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
 import {
+  epochsOf,
   type Loop,
   longRounds,
   loop,
@@ -16,6 +17,7 @@ import { comparisons, hasPurgesLeft } from "../../content/index.ts";
 import type { OnRepeated } from "./deletions.ts";
 import { endHarmlessLoss } from "./harmless-loss.ts";
 import type { ComparisonDeps } from "./lost-rows.ts";
+import { beginComparison } from "./progress.store.ts";
 import { replay } from "./replay.ts";
 import { comparisonLease } from "./tables.store.ts";
 
@@ -26,8 +28,10 @@ const againMs = 3_600_000;
 const readOnlyMs = 10_000;
 const never: Next = { waitMs: Number.POSITIVE_INFINITY };
 
+/** Adds its step to the store's epochs, and returns the loop. */
 export function createComparison(env: Env, deps: ComparisonDeps): Loop {
   const { store } = deps;
+  epochsOf(store).onBegin(beginComparison);
   const evidenceDueMs = env.clock.monotonic() + evidenceWaitMs;
   let loggedReason: string | null = null;
 

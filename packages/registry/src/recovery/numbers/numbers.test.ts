@@ -10,8 +10,8 @@ import { reserveNumber } from "../../base/meta/settings.ts";
 import { withSnapshot } from "../../base/meta/snapshot.ts";
 import { withMeta } from "../../base/meta/testing/meta-world.ts";
 import { readNumbers } from "./counters.ts";
-import { createNumbersFeature } from "./feature.ts";
 import { type Numbers, skip } from "./numbers.core.ts";
+import { skipLostNumbers } from "./skipping.ts";
 
 interface Scene {
   readonly store: Store;
@@ -29,11 +29,10 @@ function restored(sideFiles: SideFiles, body: (scene: Scene) => Promise<void>) {
       onBegin: (step) => void steps.push(step),
     };
     const deps = { store: Object.assign(store, { epochs }), blobs: { sideFiles } };
-    const { loops = [] } = createNumbersFeature(env, deps);
+    const marking = skipLostNumbers(env, deps);
     await body({
       store,
-      mark: async () =>
-        void (await Promise.all(loops.map((each) => runRound(env, each, AbortSignal.abort())))),
+      mark: async () => void (await runRound(env, marking, AbortSignal.abort())),
       async beginEpoch(refusals = 0) {
         for (let attempt = 0; attempt < refusals; attempt++) {
           const refused = store.transact(async (transaction) => {

@@ -29,7 +29,8 @@ import { saveTrashSettings } from "../../../content/trash/period/period.store.ts
 import { JournalWriter } from "../../journal/writer.job.ts";
 import { watchStores } from "../../lost-commits/stores.ts";
 import { skipLostNumbers } from "../../numbers/skipping.ts";
-import { createComparisonFeature, createPurgeGate } from "../feature.ts";
+import { createComparison } from "../comparison.job.ts";
+import { createPurgeGate } from "../gate.ts";
 import { listHolders } from "../purge.store.ts";
 
 export const app = repository("library/app");
@@ -45,7 +46,7 @@ function createScene({ env, calm }: MetaWorld) {
   function start() {
     const { store, blobs, watch } = watchStores(env, { store: server, blobs: disk });
     skipLostNumbers(env, { store, blobs });
-    const { loops = [] } = createComparisonFeature(env, { store, blobs });
+    const loops = [createComparison(env, { store, blobs })];
     return { store, blobs, watch, loops, gate: createPurgeGate(env, store) };
   }
 
