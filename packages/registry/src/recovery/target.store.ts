@@ -2,7 +2,13 @@
 
 import { IoError, ok } from "@sampan/env";
 import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
-import { oneSnapshot, type Read, runTransaction, snapshotPerRead } from "../base/index.ts";
+import {
+  type Attempt,
+  oneSnapshot,
+  type Read,
+  runTransaction,
+  snapshotPerRead,
+} from "../base/index.ts";
 
 export interface Target {
   readonly isDryRun: boolean;
@@ -15,9 +21,9 @@ export interface Target {
 export async function commit<T>(
   store: Store,
   purpose: string,
-  body: (transaction: Transaction) => Promise<T>,
+  body: (transaction: Transaction, attempt: Attempt) => Promise<T>,
 ): Promise<T> {
-  const result = await runTransaction<T, never>(store, async (each) => ok(await body(each)));
+  const result = await runTransaction<T, never>(store, async (...run) => ok(await body(...run)));
   if (result.ok) return result.value;
   throw new IoError("unavailable", `cannot ${purpose}: the metadata store is busy`);
 }

@@ -52,7 +52,7 @@ const attemptsMax = 50;
 const retryPauseMsMax = 200;
 /** Older IDs are forgotten, except the current one. A leftover with such an ID counts as foreign. */
 const knownClaimsMax = 128;
-export const sampleSize = 32;
+const sampleSize = 32;
 
 export interface ClaimDeps {
   readonly store: Store;
@@ -127,10 +127,14 @@ async function inspect(deps: ClaimDeps, options: ClaimOptions): Promise<Findings
   const { current } = ownership;
   const needsSample =
     options.location.isShared && (current?.isConfirmed !== true || hasFailedOver(options, current));
-  const locations = needsSample ? await sampleLocations(deps.store, sampleSize) : [];
-  const stats = await Promise.all(locations.map((location) => deps.blobs.stat(location)));
-  const sample = { size: stats.length, found: stats.filter((stat) => stat !== null).length };
+  const sample = needsSample ? await sampleBlobs(deps) : { size: 0, found: 0 };
   return { ownership, listed, sample };
+}
+
+export async function sampleBlobs({ store, blobs }: ClaimDeps): Promise<Findings["sample"]> {
+  const locations = await sampleLocations(store, sampleSize);
+  const stats = await Promise.all(locations.map((location) => blobs.stat(location)));
+  return { size: stats.length, found: stats.filter((stat) => stat !== null).length };
 }
 
 async function isNew(store: Store): Promise<boolean> {

@@ -6,11 +6,11 @@
 import { readFile, realpath } from "node:fs/promises";
 import { dirname } from "node:path";
 import { type Env, err, ok, type Result } from "@sampan/env";
-import { judgeStore, readBlobOwnership, sampleLocations } from "@sampan/registry/meta";
+import { judgeStore, readBlobOwnership } from "@sampan/registry/meta";
 import type { DataDirectory } from "../data-directory/data-directory.ts";
 import { lockInKernel } from "../data-directory/kernel-lock.ts";
 import { ownClaims, takeOverCode } from "./blob-claims.core.ts";
-import { type ClaimDeps, type ClaimOptions, checkIntervalMs, sampleSize } from "./blob-claims.ts";
+import { type ClaimDeps, type ClaimOptions, checkIntervalMs, sampleBlobs } from "./blob-claims.ts";
 
 const pollMs = 500;
 const silenceMs = 1.3 * checkIntervalMs;
@@ -42,10 +42,9 @@ export async function prepareTakeOver(
   return ok({ ...claimant, takeOverCode: code });
 }
 
-async function holdsRecordedBlobs({ store, blobs }: ClaimDeps): Promise<boolean> {
-  const locations = await sampleLocations(store, sampleSize);
-  const stats = await Promise.all(locations.map((location) => blobs.stat(location)));
-  return stats.length === 0 || stats.some((stat) => stat !== null);
+async function holdsRecordedBlobs(deps: ClaimDeps): Promise<boolean> {
+  const { size, found } = await sampleBlobs(deps);
+  return size === 0 || found > 0;
 }
 
 async function isReclaimed(

@@ -7,10 +7,9 @@
 // restore wins an empty store. Every transaction in between locks the marker, so a delayed commit
 // cannot change a finished installation.
 
-import { type Env, IoError, ok } from "@sampan/env";
+import { type Env, IoError } from "@sampan/env";
 import type { Entry, Reader, Store, Transaction } from "@sampan/kv/txn";
 import {
-  type Attempt,
   copyRecord,
   epochRecord,
   formatRecord,
@@ -18,12 +17,12 @@ import {
   oneSnapshot,
   readable,
   restoringFormat,
-  runTransaction,
   scanPages,
   under,
   withSnapshot,
 } from "../../base/index.ts";
 import { blobRecords, putSuspect, restartTrashPeriods, suspectAt } from "../../content/index.ts";
+import { commit } from "../target.store.ts";
 import { hasPrefix, isBackedUp } from "./backed-up.store.ts";
 import { restoredFrom } from "./origin.store.ts";
 
@@ -52,6 +51,7 @@ export type RestoreTarget =
 
 const markerFormat = json<RestoreMarker>();
 const scanRows = 16;
+const purpose = "write the restored records";
 
 export function inspectRestoreTarget(store: Store): Promise<RestoreTarget> {
   return withSnapshot(store, readTarget);
@@ -64,7 +64,7 @@ export function findRestore(store: Store): Promise<RestoreMarker | null> {
 
 /** Writes the marker if the store is empty. Returns the resulting state, which may be another's. */
 export function beginRestore(store: Store, marker: RestoreMarker): Promise<RestoreTarget> {
-  return commit(store, async (transaction) => {
+  return commit(store, purpose, async (transaction) => {
     const target = await readTarget(transaction);
     if (target.type !== "empty") return target;
     putMarker(transaction, marker);
@@ -78,7 +78,7 @@ export function putRestoredRecords(
   marker: RestoreMarker,
   entries: readonly Entry[],
 ): Promise<void> {
-  return commit(store, async (transaction) => {
+  return commit(store, purpose, async (transaction) => {
     await holdMarker(transaction, marker);
     for (const { key, value } of entries) {
       transaction.put(key, value);
@@ -91,7 +91,7 @@ export function putRestoredRecords(
 }
 
 export function saveRestoreProgress(store: Store, marker: RestoreMarker): Promise<void> {
-  return commit(store, async (transaction) => {
+  return commit(store, purpose, async (transaction) => {
     await holdMarker(transaction, marker);
     putMarker(transaction, marker);
   });
@@ -104,7 +104,7 @@ export function finishRestore(
   marker: RestoreMarker,
   format: Uint8Array,
 ): Promise<void> {
-  return commit(store, async (transaction, { mayBeDone }) => {
+  return commit(store, purpose, async (transaction, { mayBeDone }) => {
     if (mayBeDone && (await readMarker(transaction)) === null) return;
     await holdMarker(transaction, marker);
     restoredFrom.put(transaction, null, { backup: marker.backup });
@@ -153,16 +153,4 @@ async function holdMarker(transaction: Transaction, marker: RestoreMarker): Prom
     throw new IoError("refused", "another process has changed the store during the restore");
   }
   await transaction.lock([formatRecord.key(null)]);
-}
-
-/** Throws `unavailable` if the commit is not confirmed. `body` must be idempotent. */
-async function commit<T>(
-  store: Store,
-  body: (transaction: Transaction, attempt: Attempt) => Promise<T>,
-): Promise<T> {
-  const result = await runTransaction<T, never>(store, async (transaction, attempt) =>
-    ok(await body(transaction, attempt)),
-  );
-  if (result.ok) return result.value;
-  throw new IoError("unavailable", `the store did not confirm a commit (${result.error.code})`);
 }

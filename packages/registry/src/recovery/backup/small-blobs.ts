@@ -6,12 +6,7 @@ import { isOnLocalDisk, SmallFiles } from "@sampan/backup/small-files";
 import type { BlobItem } from "@sampan/backup/source";
 import { IoError } from "@sampan/env";
 import { forEachConcurrently } from "@sampan/env/async";
-import {
-  type BlobBody,
-  type BlobStore,
-  parseBlobLocation,
-  streamBlobBody,
-} from "../../base/index.ts";
+import { type BlobStore, parseBlobLocation, readBlobBody } from "../../base/index.ts";
 
 /** A backup reads four batches at once. Files leave half of the thread pool to pulls. */
 const readsAtOnce = { files: 2, remote: 8 };
@@ -39,7 +34,7 @@ export function createSmallBlobReader(blobs: BlobStore): ReadSmallBlobs {
     let isUnavailable = false;
     await forEachConcurrently(bodies, atOnce, async (body, index) => {
       try {
-        if (body !== null && !isUnavailable) contents[index] = await readWhole(body);
+        if (body !== null && !isUnavailable) contents[index] = await readBlobBody(body);
       } catch (error) {
         if (!(error instanceof IoError)) throw error;
         isUnavailable ||= error.code === "unavailable";
@@ -47,8 +42,4 @@ export function createSmallBlobReader(blobs: BlobStore): ReadSmallBlobs {
     });
     return contents;
   };
-}
-
-async function readWhole(body: BlobBody): Promise<Uint8Array> {
-  return Buffer.concat(await Array.fromAsync(streamBlobBody(body)));
 }

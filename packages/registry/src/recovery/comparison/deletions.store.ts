@@ -1,7 +1,7 @@
 // Finds the deletions that the journal has and the store lacks. An object stays if it, or anything in it,
 // has been created, pushed or restored since its deletion.
 
-import type { Key, Reader } from "@sampan/kv/txn";
+import type { Reader } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import { listIds, projectRecords, scanRows } from "../../base/index.ts";
 import {
@@ -30,6 +30,7 @@ import {
   type Row,
 } from "../journal/entries.core.ts";
 import { entryAcrossBranches } from "../journal/precedence.core.ts";
+import { keysOf } from "../journal/records.store.ts";
 import { endingIn } from "./purged-projects.store.ts";
 
 type Deletable = Exclude<Subject, { readonly type: "blob" }>;
@@ -55,7 +56,7 @@ export async function findStored(
 ): Promise<Deletion[]> {
   const found = await Promise.all(objects.map((rows) => deletionIn(reader, rows, futureMs)));
   const all = found.filter((it): it is Deletion => it !== null && it.of.type !== "blob");
-  const records = await reader.getMany(all.map(({ of }) => recordKeyOf(of)));
+  const records = await reader.getMany(all.map(({ of }) => keysOf(of)[0]));
   return all.filter((_, at) => records[at] !== null);
 }
 
@@ -79,13 +80,6 @@ async function deletionIn(
     deletedMs = Math.max(deletedMs, each.removedMs ?? 0, isOwn ? 0 : madeMs(each));
   }
   return deletedMs > aliveMs ? { type: "deletion", of, deletedMs } : null;
-}
-
-function recordKeyOf(of: Deletable): Key {
-  if (of.type === "project") return projectRecords.key(of.project);
-  if (of.type === "label") return labelRecords.key(of.id);
-  if (of.type === "repository") return repositoryRecords.key(of.repository);
-  return of.type === "tag" ? tagRecords.key(of) : manifestLinks.key(of);
 }
 
 /** Returns null if the object is gone by now, or has arrived again. */

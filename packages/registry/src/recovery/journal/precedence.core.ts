@@ -137,7 +137,7 @@ function withLabels(is: ManifestEntry, was: ManifestEntry): ManifestEntry {
   return { ...is, labels: labels.sort((a, b) => a - b) };
 }
 
-function labelChangedMs({ labelledMs, removedMs = 0 }: ManifestEntry, id: number): number {
+export function labelChangedMs({ labelledMs, removedMs = 0 }: ManifestEntry, id: number): number {
   return Math.max(labelledMs?.[id] ?? 0, removedMs);
 }
 

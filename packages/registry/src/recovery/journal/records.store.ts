@@ -89,7 +89,8 @@ async function readPage(reader: Reader, page: readonly Subject[], nowMs: number)
   return Promise.all(entries);
 }
 
-function keysOf(of: Subject): Key[] {
+/** The key of the object's own record comes first. */
+export function keysOf(of: Subject): [Key, ...Key[]] {
   switch (of.type) {
     case "project":
       return [projectRecords.key(of.project)];

@@ -151,7 +151,7 @@ export async function expireDeletions(branch: Branch): Promise<void> {
   if (isDue) await changeState(branch, withFillRequest);
 }
 
-export function earlierFiles({ files, name }: Branch): string[] {
+function earlierFiles({ files, name }: Branch): string[] {
   return files.filter((file) => branchOf(file) < name);
 }
 

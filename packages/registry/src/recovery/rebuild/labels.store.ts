@@ -13,6 +13,7 @@ import {
   writeArtifactLabel,
 } from "../../content/index.ts";
 import type { LabelEntry, ManifestEntry } from "../journal/entries.core.ts";
+import { labelChangedMs } from "../journal/precedence.core.ts";
 import type { Deletions } from "./deletions.store.ts";
 import { displacedInfix } from "./owners.core.ts";
 import { rebuildActor } from "./projects.store.ts";
@@ -87,9 +88,9 @@ export async function rebuildAssignments(
   { labelIds, deletions, nowMs, isDryRun }: LabelOptions,
   outcome: Outcome,
 ): Promise<void> {
-  const { repository, digest, labels, labelledMs, removedMs = 0 } = entry;
+  const { repository, digest, labels } = entry;
   if (labels === undefined) return;
-  const changedMs = (id: number) => Math.max(labelledMs?.[id] ?? 0, removedMs);
+  const changedMs = (id: number) => labelChangedMs(entry, id);
   const isCurrent = (id: number) => deletions.assignedMs(entry, id) <= changedMs(id);
   const wanted = new Set(labels.filter(isCurrent).flatMap((id) => labelIds.get(id) ?? []));
   const removed = stored.filter(

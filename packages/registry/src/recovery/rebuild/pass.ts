@@ -72,8 +72,7 @@ export class Pass {
       for (; !next.done && next.value.repository <= name; next = await tags.next()) {
         const { repository, digest } = next.value;
         if (repository !== name) await this.#omitTag(next.value);
-        else if (own.has(digest)) own.get(digest)?.push(next.value);
-        else own.set(digest, [next.value]);
+        else own.getOrInsert(digest, []).push(next.value);
       }
       return { name, tags: own, waiting: new Map(), deleted: new Map() };
     };
