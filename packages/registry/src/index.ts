@@ -1,5 +1,6 @@
 // The package's main entry point, for servers.
 
+export type { SwarmKeys } from "./access/index.ts";
 export { createAccessLog } from "./base/http/access-log.ts";
 export { clientAddressOf } from "./base/http/forwarding.ts";
 export type { Network } from "./base/http/networks.ts";
@@ -14,10 +15,12 @@ export {
   replaceKeyPair,
 } from "./base/http/server.ts";
 export { pathOf } from "./base/http/target.ts";
+export { createMasterKeys, type MasterKeys } from "./base/index.ts";
 export { scaleCaches } from "./base/meta/cache-limit.ts";
 export type { PieceLists } from "./content/distribution/piece-hashing.ts";
 export type { PreheatOrder, PreheatProgress, PreheatSwarm } from "./delivery/preheat/feature.ts";
-export { createRegistrySeries, createSharedHistory } from "./operation/history/feature.ts";
+export { createRegistrySeries } from "./operation/history/registry-series.ts";
+export { createSharedHistory } from "./operation/history/shared-history.ts";
 export type {
   KvReport,
   KvSource,
@@ -28,13 +31,7 @@ export type {
   StoreSource,
 } from "./operation/infrastructure/feature.ts";
 export { createSwarmKeys } from "./operation/infrastructure/swarm-ca.ts";
-export {
-  checkMasterKey,
-  createMasterKeys,
-  type MasterKeys,
-  protectKeys,
-  type SwarmKeys,
-} from "./operation/keys/feature.ts";
+export { checkMasterKey, protectKeys } from "./operation/keys/startup.ts";
 export { initialise, resetPassword } from "./operation/startup/first-start.ts";
 export { refuseOldRegistries } from "./operation/system/versions.ts";
 export type { ReferenceClock } from "./recovery/clocks/reference.ts";

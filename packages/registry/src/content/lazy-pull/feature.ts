@@ -13,7 +13,6 @@ import { createTagCleanupJob } from "./outdated-tags.job.ts";
 import { createReconversion, type ReconversionDeps } from "./reconversion.ts";
 import type { ConversionDeps } from "./run.ts";
 
-export { listUnusedCopies } from "./unused-copies.ts";
 export type { ConversionDeps };
 
 export function createLazyPullFeature(env: Env, deps: ReconversionDeps): ContentFeature {

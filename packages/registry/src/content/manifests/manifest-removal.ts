@@ -1,5 +1,5 @@
 // Removes the records of one manifest or tag. Content and blobs stay until garbage collection finds
-// them unreferenced. Requests use artifact-removal.ts, which adds the rules for indexes and accessories.
+// them unreferenced. Requests use artifacts/deletion, which adds the rules for indexes and accessories.
 
 import type { Result } from "@sampan/env";
 import { err, IoError, ok } from "@sampan/env";

@@ -13,8 +13,6 @@ import { Sender } from "./sender.job.ts";
 import { systemRoutesOf } from "./system.api.ts";
 import { webhookDropped, webhookStuck } from "./webhooks.health.ts";
 
-export { hasHealthWebhook } from "./consumer.ts";
-
 export interface WebhookOptions {
   /** The networks that webhooks may reach in addition to public addresses. */
   readonly webhookAllow?: readonly Network[];

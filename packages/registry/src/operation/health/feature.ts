@@ -11,7 +11,6 @@ import { findFailingRequests, requestsFailing } from "./requests.health.ts";
 
 export type { DiagnosisDeps } from "./diagnosis.api.ts";
 export type { HealthOptions } from "./health.job.ts";
-export { storeNotReady } from "./store.health.ts";
 
 export function createHealthFeature(
   env: Env,

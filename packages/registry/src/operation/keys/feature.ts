@@ -10,10 +10,6 @@ import { keyRotationStuck, masterKeyMissing, masterKeyUnused } from "./keys.heal
 import { createRotationJob } from "./rotation.job.ts";
 import { secretUnreadable } from "./secrets.health.ts";
 
-export type { SwarmKeys } from "../../access/index.ts";
-export { createMasterKeys, type MasterKeys } from "../../base/index.ts";
-export { checkMasterKey, protectKeys } from "./startup.ts";
-
 export function createKeysFeature(
   env: Env,
   { store, swarmKeys }: { readonly store: Store; readonly swarmKeys?: SwarmKeys | undefined },

@@ -43,7 +43,7 @@ export interface ProjectCreation {
   /** Makes the project a proxy cache of this registry. */
   readonly registryId?: number;
   readonly routing?: Routing;
-  /** True if an administrator chose the name (routing/local-names.store.ts). */
+  /** True if an administrator chose the name (base/settings/projects/local-names.store.ts). */
   readonly hasLocalName?: boolean;
   /** Becomes the owner. */
   readonly actor: string;

@@ -28,7 +28,7 @@ export function createReplicationFeature(
   const replication = createReplication(env, { ...deps, wake });
   return {
     replication,
-    routes: [...replicationRoutes((store) => createReplication(env, { ...deps, store, wake }))],
+    routes: replicationRoutes((store) => createReplication(env, { ...deps, store, wake })),
     jobKinds: [createScheduledReplication({ ...deps, wake })],
     consumers: [createPolicyConsumers(env, wake)],
     healthChecks: bindChecks({ env, store: deps.store }, [

@@ -13,8 +13,6 @@ import { mirrorSharesName } from "./routing.health.ts";
 import { compareNames } from "./shared-names.ts";
 import { sweepUnusedNames } from "./unused-names.store.ts";
 
-export { createNameRouting } from "./resolver.api.ts";
-
 const lookupEveryMs = 60_000;
 
 export function createRoutingFeature(env: Env, { store }: { readonly store: Store }): Feature {

@@ -29,6 +29,8 @@ import {
 
 export type { CveAllowlist, Project, ProjectMetadata, Routing };
 
+const projectsTogether = 1_000;
+
 export function projectIn(record: ProjectRecord): Project {
   const { birthTs: _, marksReplicas: __, openedMs: ___, ...project } = record;
   return project;
@@ -100,8 +102,6 @@ export async function findProjects(
 export function listPublicProjects(reader: Reader): Promise<ProjectName[]> {
   return listIds(reader, publicProjects);
 }
-
-const projectsTogether = 1_000;
 
 /** Returns the total count and a page at any offset, in lexical order. */
 export async function pageProjects(

@@ -16,6 +16,8 @@ interface Stores {
   readonly blobs: BlobStore;
 }
 
+/** Allows for a blob store whose clock is ahead. */
+const clockSkewMsMax = 15 * 60_000;
 const unwitnessedKeptMs = 30 * 24 * 3_600_000;
 
 /** What a crash has left must not fill a disk. */
@@ -36,7 +38,7 @@ export async function predatesLoss(
 }
 
 /**
- * Returns true for recent bytes from before this process started. No witness covers the last commits
+ * Returns true for recent bytes from before this process started. No commit counter covers the last commits
  * of a crashed registry, so the store may have lost their record unnoticed.
  */
 export async function mayBeUnwitnessed(
@@ -56,6 +58,3 @@ export async function mayBeUnwitnessed(
   const space = await blobs.space();
   return space === null || space.freeBytes >= space.totalBytes * freeShareMin;
 }
-
-/** Allows for a blob store whose clock is ahead. */
-export const clockSkewMsMax = 15 * 60_000;
