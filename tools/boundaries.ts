@@ -110,6 +110,7 @@ const p2pFolders: readonly Area[] = [
 
 export const areas: readonly Area[] = [
   { path: "packages/env", values: [], why: "every other package builds on env" },
+  { path: "packages/delta", values: ["packages/env"], why: "it takes bytes and returns bytes" },
   { path: "packages/oci/src/model", values: [], why: "the image model is pure and self-contained" },
   {
     path: "packages/oci/src/testing",
@@ -123,7 +124,7 @@ export const areas: readonly Area[] = [
   },
   {
     path: "packages/oci/src/remote",
-    values: ["packages/oci/src/model", "packages/env"],
+    values: ["packages/oci/src/model", "packages/delta", "packages/env"],
     why: "the client must work with any registry",
   },
   {
@@ -407,6 +408,7 @@ export const areas: readonly Area[] = [
       "packages/oci",
       "packages/env",
       "packages/backup",
+      "packages/delta",
       "packages/kv/src/txn",
       "packages/scanner",
       "packages/trust",

@@ -13,6 +13,7 @@ export const entryPoints = {
   "scan-worker": "scanner/dist/layers/worker.js",
   "feed-worker": "scanner/dist/feed/convert-worker.js",
   "download-worker": "p2p/dist/source/threads/worker.js",
+  "delta-worker": "delta/dist/worker.js",
   // For tools/test-runner/cheap-hashes.cjs.
   "scrypt-costs": "registry/dist/access/auth/passwords/scrypt-costs.js",
 };

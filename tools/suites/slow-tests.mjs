@@ -55,6 +55,7 @@ export const slowTests = [
   "packages/p2p/src/agent/supernodes/several-supernodes.test.ts",
   "packages/p2p/src/identity/rotation.test.ts",
   "packages/p2p/src/supernode/supernode.test.ts",
+  "packages/delta/src/tasks.test.ts",
   "packages/registry/src/operation/startup/first-start.test.ts",
   "packages/registry/src/base/blobs/filesystem.test.ts",
   "packages/registry/src/base/blobs/s3/claims.test.ts",

@@ -1,0 +1,153 @@
+// The codec of a real process. It works in threads, which start on demand and end when they are idle.
+
+import { once } from "node:events";
+import type { FileHandle } from "node:fs/promises";
+import { availableParallelism } from "node:os";
+import { Worker } from "node:worker_threads";
+import {
+  type Env,
+  err,
+  errorMessage,
+  ok,
+  type Result,
+  type Timer,
+  withAnySignal,
+} from "@sampan/env";
+import { Semaphore } from "@sampan/env/async";
+import { type DeltaCodec, type DeltaResult, limited, rebuiltBytesPerMs } from "./codec.ts";
+import { openScratchFile, scratchIn } from "./scratch-file.ts";
+import { type DeltaFailure, inputBytes, outputBytesMax, type Task } from "./tasks.ts";
+import type { WorkerRequest } from "./worker.ts";
+
+export interface ThreadedCodecOptions {
+  /** For temporary files. It is created on first use. */
+  readonly directory: string;
+  /** Each needs up to 150 MB to make a delta, and 80 MB to apply one. Default: half the cores, at most four. */
+  readonly threadsMax?: number | undefined;
+}
+
+/** A thread's memory returns to the system only when it ends. */
+const idleMs = 5_000;
+const queuedMax = 64;
+/** A task is stopped if it is slower than this. A delta can be built to waste time. */
+const timeLimitMs = (task: Task): number => 30_000 + inputBytes(task) / 2_000;
+/** A smaller blob is rebuilt too soon to tell the speed from the cost of starting. */
+const measuredBytesMin = 8 * 1024 * 1024;
+const startMs = 50;
+
+export function createThreadedCodec(env: Env, options: ThreadedCodecOptions): DeltaCodec {
+  const { directory, threadsMax = Math.min(4, Math.ceil(availableParallelism() / 2)) } = options;
+  const permits = new Semaphore(threadsMax, {
+    queue: { max: queuedMax, error: () => new Error("too many deltas are waiting") },
+  });
+  const idle = new Map<Worker, Timer>();
+  const running = new Set<Promise<unknown>>();
+  const closed = new AbortController();
+  let bytesPerMs = rebuiltBytesPerMs;
+  /** The input of the tasks that run or wait. */
+  let pendingBytes = 0;
+
+  function takeThread(): Worker {
+    for (const [worker, timer] of idle) {
+      timer.cancel();
+      idle.delete(worker);
+      worker.ref();
+      return worker;
+    }
+    return new Worker(new URL("./worker.js", import.meta.url));
+  }
+
+  function rest(worker: Worker): void {
+    worker.unref();
+    const timer = env.clock.timer(idleMs, () => {
+      idle.delete(worker);
+      void worker.terminate();
+    });
+    idle.set(worker, timer);
+  }
+
+  async function runInThread(
+    request: WorkerRequest,
+    signal: AbortSignal,
+  ): Promise<Result<number, DeltaFailure>> {
+    const { task } = request;
+    const worker = takeThread();
+    const late = new AbortController();
+    const timer = env.clock.timer(timeLimitMs(task), () => late.abort());
+    const beganMs = env.clock.monotonic();
+    try {
+      worker.postMessage(request);
+      const [result] = await withAnySignal([signal, late.signal], (either) =>
+        once(worker, "message", { signal: either }),
+      );
+      rest(worker);
+      if (result.ok && task.type === "apply" && task.size >= measuredBytesMin)
+        bytesPerMs = (bytesPerMs + task.size / (env.clock.monotonic() - beganMs)) / 2;
+      return result;
+    } catch (error) {
+      // The caller may close the files next, and their numbers are then used again.
+      await worker.terminate();
+      throw late.signal.aborted ? new Error("the delta took too long") : error;
+    } finally {
+      timer.cancel();
+    }
+  }
+
+  async function runToFile(task: Task, signal: AbortSignal): Promise<DeltaResult> {
+    await permits.acquire(1, { signal });
+    let file: FileHandle | null = null;
+    try {
+      file = await openScratchFile(env, directory, outputBytesMax(task));
+      const done = await runInThread({ task, output: file.fd }, signal);
+      if (!done.ok) return done;
+      const scratch = scratchIn(file, done.value);
+      file = null;
+      return ok(scratch);
+    } finally {
+      permits.release();
+      await file?.close();
+    }
+  }
+
+  async function run(task: Task, signal: AbortSignal | undefined): Promise<DeltaResult> {
+    const signals = signal === undefined ? [closed.signal] : [closed.signal, signal];
+    const work = withAnySignal(signals, (either) => runToFile(task, either));
+    running.add(work);
+    pendingBytes += inputBytes(task);
+    try {
+      return await work;
+    } catch (error) {
+      signal?.throwIfAborted();
+      return err({ code: "unavailable", message: errorMessage(error) });
+    } finally {
+      running.delete(work);
+      pendingBytes -= inputBytes(task);
+    }
+  }
+
+  return {
+    async spool(chunks, bytesMax) {
+      const file = await openScratchFile(env, directory, bytesMax);
+      try {
+        await file.writeFile(limited(chunks, bytesMax));
+        return scratchIn(file, (await file.stat()).size);
+      } catch (error) {
+        await file.close();
+        throw error;
+      }
+    },
+    make: (request, signal) => run({ type: "make", ...request }, signal),
+    apply: (request, signal) => run({ type: "apply", ...request }, signal),
+    applyMs(size) {
+      const waitingBytes = permits.hasRoom() ? 0 : pendingBytes / 2 / threadsMax;
+      return startMs + (waitingBytes + size) / bytesPerMs;
+    },
+    async close() {
+      closed.abort(new Error("the process is stopping"));
+      await Promise.allSettled(running);
+      for (const timer of idle.values()) timer.cancel();
+      await Promise.all([...idle.keys()].map((worker) => worker.terminate()));
+      idle.clear();
+    },
+  };
+}
