@@ -71,7 +71,7 @@ test("a base is read after its file is deleted, and no temporary file has a name
   assert.deepEqual(await readdir(directory), []);
 });
 
-test("a call that is aborted while it runs leaves the codec usable, and closing fails the others", async (context) => {
+test("an aborted call leaves the codec usable, and closing fails the others", async (context) => {
   const { codec } = await openThreaded(context);
   await using zeros = await open("/dev/zero");
   const endless = { ...request, base: { fd: zeros.fd, size: 2 ** 34 } };

@@ -22,7 +22,7 @@ import type { WorkerRequest } from "./worker.ts";
 export interface ThreadedCodecOptions {
   /** For temporary files. It is created on first use. */
   readonly directory: string;
-  /** Each needs up to 150 MB to make a delta, and 80 MB to apply one. Default: half the cores, at most four. */
+  /** By default, half the cores and at most four. Each needs up to 150 MB. */
   readonly threadsMax?: number | undefined;
 }
 

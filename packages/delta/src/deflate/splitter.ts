@@ -75,7 +75,7 @@ export class Splitter {
     this.#bytesLeft = isInBlock ? 0 : detail;
   }
 
-  /** Writes units from `from` until `out` has too little room before `end`. Returns `from` at the blob's end. */
+  /** Writes the units that fit between `from` and `end`, and returns where they end. */
   fill(out: Uint16Array, from: number, end: number): number {
     let at = from;
     for (;;) {
