@@ -38,7 +38,7 @@ function stays(before: StoreLocation, now: StoreLocation): boolean {
 const original = { "etc/machine-id": "1111", ...card("eth0", "52:54:00:00:00:01") };
 const clone = { ...original, ...card("eth0", "52:54:00:00:00:02") };
 
-/** Returns a function that locates one data directory on a machine with the given files. `->` links to a folder. */
+/** Returns a function that locates a data directory on a machine with these files. `->` marks a link. */
 async function createMachines(t: TestContext) {
   const world = await createWorld(t);
   const { directory } = await world.openDirectory("data");
