@@ -4,15 +4,15 @@ import type { Env } from "@sampan/env";
 import { bindChecks, clockLeap } from "@sampan/env/health";
 import { type Feature, withDeps } from "../access/index.ts";
 import { clocksRoutes } from "./clocks/clocks.api.ts";
-import { comparisonRoutes } from "./comparison/comparison.api.ts";
-import { unlistedPurges } from "./comparison/comparison.health.ts";
-import { createComparison } from "./comparison/comparison.job.ts";
 import { copiesRoutes } from "./copies/copies.api.ts";
 import { createJournalFeature } from "./journal/feature.ts";
 import type { Stores } from "./lost-commits/evidence.ts";
 import { lostCommitsRoutes } from "./lost-commits/lost-commits.api.ts";
 import { lostCommits } from "./lost-commits/lost-commits.health.ts";
 import { skipLostNumbers } from "./numbers/skipping.ts";
+import { comparisonRoutes } from "./replay/comparison.api.ts";
+import { unlistedPurges } from "./replay/comparison.health.ts";
+import { createComparison } from "./replay/comparison.job.ts";
 
 export function createRecoveryFeatures(
   env: Env,

@@ -3,9 +3,9 @@
 export { createBackupFeature } from "./backup/feature.ts";
 export type { BackupHost } from "./backup/reading.ts";
 export type { ReferenceClock } from "./clocks/reference.ts";
-export { createPurgeGate } from "./comparison/gate.ts";
 export { createRecoveryFeatures } from "./features.ts";
 export { forgetNote, journalState } from "./journal/tables.store.ts";
 export { openRecovery } from "./open.ts";
 export type { Renewable, Renewing } from "./renewal.ts";
+export { createPurgeGate } from "./replay/gate.ts";
 export * as recoveryTableFiles from "./table-files.ts";

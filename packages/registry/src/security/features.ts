@@ -33,18 +33,18 @@ export function createSecurityArea(
   const { scans, reports } = scanning;
   const verdicts = createVerdicts(env, { store, blobs });
   const deps = { store, blobs, scans, reports, verdicts };
+  const policies = [createSigningFeature(env, deps), createVulnerabilityPolicyFeature(env, deps)];
   const features: ContentFeature[] = [
     scanning.createFeature(createSbomScans(env, deps)),
     createSbomFeature(env, deps, options),
     feed,
     createScannersFeature(env, deps),
     createSecurityHubFeature(env, deps),
-    createSigningFeature(env, deps),
-    createVulnerabilityPolicyFeature(env, deps),
+    ...policies,
   ];
   return {
     features,
-    checks: features.flatMap((feature) => feature.pullChecks ?? []),
+    checks: policies.flatMap((policy) => policy.pullChecks),
     readAssessments: createAssessmentReader(verdicts),
   };
 }

@@ -18,9 +18,10 @@ const takeOver = "if it is gone for good, run `sampan kv gc --take-over`";
 
 export function describeGc(status: Omit<GcStatus, "summary">, facts: GcFacts): string {
   const { holders, lifeTimeMs, pause } = status;
-  if (pause !== null) return describePause(pause, facts);
   return [
-    `PD keeps old versions for ${inMinutes(lifeTimeMs ?? 0)}`,
+    pause === null
+      ? `PD keeps old versions for ${inMinutes(lifeTimeMs ?? 0)}`
+      : describePause(pause, facts),
     ...holders.slice(0, 3).map(describeHolder),
   ].join("; ");
 }

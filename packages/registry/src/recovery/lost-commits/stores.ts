@@ -1,8 +1,8 @@
 // Puts the stores behind the check for lost commits.
 
 import type { Env } from "@sampan/env";
-import { beginComparison } from "../comparison/progress.store.ts";
 import { skipLostNumbers } from "../numbers/skipping.ts";
+import { beginComparison } from "../replay/progress.store.ts";
 import type { Stores } from "./evidence.ts";
 import { gateStore } from "./gated-store.ts";
 import { keepingBlobs } from "./kept-blobs.ts";

@@ -13,10 +13,10 @@ import {
   scanPages,
 } from "../../base/index.ts";
 import type { Subject } from "../../content/index.ts";
-import { lostPurgeActor } from "../comparison/purge.store.ts";
 import { isDeletedAfter, keyOf, type LabelEntry, scopesOf } from "../journal/entries.core.ts";
 import { changesIn } from "../journal/events.store.ts";
 import { journalCursor } from "../journal/state.store.ts";
+import { lostPurgeActor } from "../replay/purge.store.ts";
 import { rebuildActor } from "./projects.store.ts";
 
 export class Deletions {

@@ -2,7 +2,8 @@
 
 import type { Env } from "@sampan/env";
 import { bindChecks } from "@sampan/env/health";
-import { type ContentFeature, withMinimum } from "../../content/index.ts";
+import { withMinimum } from "../../content/index.ts";
+import type { PolicyFeature } from "../policy-feature.ts";
 import { createSignatureCheck, type SignatureCheckDeps } from "./pull-check.ts";
 import { signerRoutes } from "./signers.api.ts";
 import { signerChecks } from "./signers.health.ts";
@@ -10,7 +11,7 @@ import { createVerdictConsumer, createVerdictRefresher } from "./verdict-updates
 
 export { createVerdicts } from "./verdicts.ts";
 
-export function createSigningFeature(env: Env, deps: SignatureCheckDeps): ContentFeature {
+export function createSigningFeature(env: Env, deps: SignatureCheckDeps): PolicyFeature {
   return {
     routes: signerRoutes,
     pullChecks: withMinimum(createSignatureCheck(env, deps)),
