@@ -3,6 +3,7 @@
 
 import { writeFileSync } from "node:fs";
 import { parseArgs } from "node:util";
+import { benchDeltas } from "./deltas/deltas.ts";
 import { benchFootprint } from "./footprint/footprint.ts";
 import { createMemoryLimit } from "./harness/memory-limit.ts";
 import { renderPlot } from "./harness/plot.ts";
@@ -43,6 +44,7 @@ import { benchRollout } from "./p2p/rollout/rollout.ts";
 import { benchSimulatedSwarm } from "./p2p/simulated.ts";
 import { benchSmall } from "./p2p/small.ts";
 import { benchSwarm } from "./p2p/swarm.ts";
+import { benchUpdate } from "./p2p/update.ts";
 import { benchBackup } from "./registry/backup.ts";
 import { benchCollection } from "./registry/collection.ts";
 import { benchDeletion } from "./registry/deletion.ts";
@@ -67,6 +69,7 @@ const benches: Record<string, (options: BenchOptions) => Promise<Row[]>> = {
   backup: benchBackup,
   collection: benchCollection,
   deletion: benchDeletion,
+  deltas: benchDeltas,
   footprint: benchFootprint,
   "harbor-import": benchHarborImport,
   kv: benchKv,
@@ -94,6 +97,7 @@ const benches: Record<string, (options: BenchOptions) => Promise<Row[]>> = {
   "p2p-rollout": benchRollout,
   "p2p-simulated": benchSimulatedSwarm,
   "p2p-small": benchSmall,
+  "p2p-update": benchUpdate,
   portal: benchPortal,
   production: benchProduction,
   profile: benchProfile,
@@ -125,6 +129,8 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   registry-size  reads of one repository, alone and among 10,000 others
   collection     garbage collection speed and its effect on concurrent pushes
   deletion       deleting a repository with 5,000 artifacts (SAMPAN_BENCH_DATA=DIR reuses the data)
+  deltas         size, CPU time and memory of deltas between real layers, beside gzip -d; it needs Go, pip
+                 and Debian 12's apt (--only Python, npm, Debian, model or large, or several: "npm|model")
   footprint      CPU time and memory of commands, a registry's start, 64 pulls and a P2P pull; peers: 0.6.0,
                  distribution and nginx (default), none (--only command, registry, plain, TLS or P2P,
                  or several: "plain|TLS")
@@ -172,6 +178,8 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
                  set; see p2p-large), none (--only first or later)
   p2p-simulated  swarms of 100 to 15,000 nodes with faults, compared with the lower bound
   p2p-small      1 KB through an agent; a supernode with 5,000 nodes, and 1,000 concurrent requests
+  p2p-update     containerd on --nodes N downloads the second version of an image, compared with 0.6.0
+                 (needs root and what deltas needs; --only second, unlimited or unrelated)
   portal         time until the portal's lists show, on the data of management (needs chromium)
   production     two registries on PostgreSQL and SeaweedFS at a distance: requests, pushes, pulls, GC;
                  peers: 0.6.0 (default), harbor (default if HARBOR_URL is set; see registry), none
@@ -204,7 +212,7 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
                kv, kv-cluster, kv-profile and tidb accept alternatives: "read-write|TPC-C"
   --seconds N  for production: duration of each load (10); for tidb: of the long load (600);
                for kv-pd: of the traffic (30)
-  --nodes N, --size MB, --rate MBIT  for p2p and p2p-files: number of nodes (16 and 8),
+  --nodes N, --size MB, --rate MBIT  for p2p, p2p-update and p2p-files: number of nodes (16; p2p-files: 8),
                blob size (100), link rate (50); for lazy: 4, 500 and 100
   --size MIB, --row-size BYTES  for kv-data: all rows (8192) and one (4096); it needs three times the
                disk space

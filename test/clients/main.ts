@@ -4,6 +4,7 @@
 import { parseArgs } from "node:util";
 import { chart } from "./chart/chart.ts";
 import type { Client, Need } from "./client.ts";
+import { goGzip } from "./deltas/go-gzip.ts";
 import { install, searchPath } from "./install.ts";
 import { chartSecrets } from "./kubernetes/secrets/secrets.ts";
 import { kvClients } from "./kv/kv.ts";
@@ -78,6 +79,7 @@ const parts: Readonly<Record<string, readonly Client[]>> = {
     monitoring,
     ...logins,
     scanPeers,
+    goGzip,
   ],
   kv: kvClients,
 };

@@ -8,7 +8,7 @@ import { createSimulatedRandom } from "@sampan/env/simulated";
 import { columnBytesMax, readFrames } from "./diff/frames.ts";
 import { runTask, type Task } from "./tasks.ts";
 import { huffman, memberOfBits } from "./testing/deflate-writer.ts";
-import { edited, layerVersions, randomText } from "./testing/layers.ts";
+import { layerVersions, mixedVersions, randomText } from "./testing/layers.ts";
 
 const rounds = Number(process.env["SAMPAN_FUZZ_ROUNDS"] ?? 100);
 
@@ -39,29 +39,15 @@ function rebuild(base: Buffer, target: Buffer, label = ""): number {
   return made.output.length / target.length;
 }
 
-/** Text, zeros and random bytes give dynamic, short and stored blocks. */
-function mixture(seed: number): [Buffer, Buffer] {
-  const random = createSimulatedRandom(seed, "layers");
-  const parts = Array.from({ length: 6 }, () => {
-    const bytes = random.int(100_000);
-    return [randomText(random, bytes), Buffer.alloc(bytes), Buffer.from(random.bytes(bytes))][
-      random.int(3)
-    ] as Buffer;
-  });
-  const content = Buffer.concat([...parts, randomText(random, 200_000)]);
-  return [content, edited(random, content)];
-}
-
 test("zlib's output is rebuilt at every level, with every strategy", () => {
   const { Z_DEFAULT_STRATEGY, Z_FILTERED, Z_HUFFMAN_ONLY, Z_RLE, Z_FIXED } = constants;
   for (const strategy of [Z_DEFAULT_STRATEGY, Z_FILTERED, Z_HUFFMAN_ONLY, Z_RLE, Z_FIXED]) {
     for (let level = 0; level <= 9; level++) {
       const seed = 10 * strategy + level;
       const options = { level, strategy, memLevel: 1 + (seed % 9) };
-      const [base, target] = mixture(seed).map((each) => gzipSync(each, options)) as [
-        Buffer,
-        Buffer,
-      ];
+      const [base, target] = mixedVersions(createSimulatedRandom(seed, "layers"), 100_000).map(
+        (each) => gzipSync(each, options),
+      ) as [Buffer, Buffer];
       const share = rebuild(base, target, `seed ${seed}`);
       // Small blocks consist largely of their code tables.
       if (options.memLevel >= 8) assert.ok(share < 0.1, `seed ${seed}: ${share}`);

@@ -16,6 +16,7 @@ const coarseUnits = 16;
 const coarseBitsMax = 23;
 /** The least distance between two samples. It doubles with the size of the base. */
 const strideMin = 8;
+const loadedUnitsMin = 64;
 
 /** A shorter match takes more bytes than its units do. */
 const fineUnits = 4;
@@ -137,14 +138,26 @@ export class Matcher {
 
   /** Returns the address of a match that the coarse index knows, or -1. */
   #findFar(target: Uint16Array, at: number): number {
-    const hash = coarseHash(target, at);
-    const entry = hash >>> this.#coarseShift;
-    if (this.#checks[entry] !== (hash & 0xff) || this.#coarse[entry] === 0) return -1;
-    const address = ((this.#coarse[entry] as number) - 1) * this.#stride;
+    const address = this.#lookUp(target, at);
+    if (address < 0) return -1;
+    if (!this.#segments.has(segmentOf(address))) {
+      // Only a long match is worth decoding a segment. One of its later samples may have been overwritten.
+      const first = Math.max(loadedUnitsMin, this.#stride);
+      const goesOn = (by: number): boolean => this.#lookUp(target, at + by) === address + by;
+      if (!goesOn(first) && !goesOn(first + this.#stride)) return -1;
+    }
     const index = this.#load(address);
     const isMatch =
       index >= 0 && commonLength(this.#segments.units, index, target, at) >= coarseUnits;
     return isMatch ? address : -1;
+  }
+
+  #lookUp(target: Uint16Array, at: number): number {
+    if (at + coarseUnits > target.length) return -1;
+    const hash = coarseHash(target, at);
+    const entry = hash >>> this.#coarseShift;
+    if (this.#checks[entry] !== (hash & 0xff) || this.#coarse[entry] === 0) return -1;
+    return ((this.#coarse[entry] as number) - 1) * this.#stride;
   }
 
   #moveHome(address: number): void {

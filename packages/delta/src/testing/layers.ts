@@ -32,3 +32,11 @@ export function layerVersions(random: Random, bytes: number, count = 2): Buffer[
     return gzipSync(content);
   });
 }
+
+/** Returns two versions of uncompressed content. Its text, zeros and random bytes give all kinds of block. */
+export function mixedVersions(random: Random, partBytesMax: number): [Buffer, Buffer] {
+  const kinds = [(bytes: number) => randomText(random, bytes), Buffer.alloc, random.bytes];
+  const parts = [...kinds, ...kinds].map((make) => make(random.int(partBytesMax)));
+  const content = Buffer.concat([...parts, randomText(random, 2 * partBytesMax)]);
+  return [content, edited(random, content)];
+}
