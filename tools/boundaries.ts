@@ -19,7 +19,7 @@ function p2pFolder(folder: string, rules: Omit<Area, "path">): Area {
   const inPackage = (path: string) => `packages/p2p/src/${path}`;
   return {
     path: inPackage(folder),
-    values: ["packages/oci", "packages/env", ...rules.values.map(inPackage)],
+    values: ["packages/oci", "packages/delta", "packages/env", ...rules.values.map(inPackage)],
     types: (rules.types ?? []).map(inPackage),
     why: rules.why,
   };
@@ -181,7 +181,7 @@ export const areas: readonly Area[] = [
   ...p2pFolders,
   {
     path: "packages/p2p",
-    values: ["packages/oci", "packages/env"],
+    values: ["packages/oci", "packages/delta", "packages/env"],
     why: "the swarm must work in front of any registry",
   },
   {
@@ -429,6 +429,7 @@ export const areas: readonly Area[] = [
     values: [
       "packages/portal/src/files.ts",
       "packages/backup",
+      "packages/delta",
       "packages/env",
       "packages/oci",
       "packages/kv",

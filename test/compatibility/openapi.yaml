@@ -2399,6 +2399,8 @@ paths:
                           type: integer
                         from_supernode:
                           type: integer
+                        saved_by_deltas:
+                          type: integer
                       required:
                         - from_peers
                         - from_supernode
@@ -2497,6 +2499,8 @@ paths:
                       from_peers:
                         type: integer
                       from_supernode:
+                        type: integer
+                      saved_by_deltas:
                         type: integer
                     required:
                       - from_peers

@@ -342,6 +342,7 @@ const suites = [
   { name: "sim-clocks", command: `${sim} clocks --seed 1`, ...seeds(1, 56) },
   { name: "sim-swarm-clocks", command: `${sim} swarm-clocks --seed 1`, ...seeds(1, 100) },
   { name: "sim-swarm-access", command: `${sim} swarm-access --seed 1`, ...seeds(2, 100) },
+  { name: "sim-swarm-deltas", command: `${sim} swarm-deltas --seed 1`, ...seeds(2, 100) },
   { name: "sim-recovery", command: `${sim} recovery --seed 1`, ...seeds(2, 90) },
   { name: "sim-rebuild", command: `${sim} rebuild --seed 1`, ...seeds(8, 300) },
   { name: "check", command: "npm run --silent check", runtime: "local", after: [] },

@@ -247,6 +247,7 @@ async function showLatest(
       "from peers": formatBytes(bytes.from_peers),
       "from supernodes": formatBytes(bytes.from_supernode),
       "from the origin": formatBytes(bytes.from_origin),
+      "saved by deltas": bytes.saved_by_deltas ? formatBytes(bytes.saved_by_deltas) : undefined,
       "earlier roll-outs": others.join(" "),
     },
     json: rollOut,

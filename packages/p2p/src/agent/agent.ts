@@ -12,6 +12,7 @@ import type {
 } from "../exchange/exchange.ts";
 import type { FileSource } from "../files/file-source.ts";
 import type { PieceStore } from "../pieces/piece-store.ts";
+import type { LoadCodec } from "../pieces/whole-blobs.ts";
 import type { RemoveCached } from "../preheat/task.ts";
 import { PreheatWorker } from "../preheat/worker.ts";
 import type { RuntimeStore } from "../runtime-store/runtime-store.ts";
@@ -33,6 +34,7 @@ import { PublicReports } from "./access/public-reports.ts";
 import { withSharedLayers } from "./access/shared-layers.ts";
 import { TagReports } from "./access/tag-reports.ts";
 import { guardTokens } from "./access/token-routes.ts";
+import { Deltas } from "./deltas/deltas.ts";
 import { assemble } from "./downloads/assembly.ts";
 import type { Download } from "./downloads/download.ts";
 import { Downloads } from "./downloads/downloads.ts";
@@ -112,6 +114,8 @@ export interface AgentDeps {
   readonly pulledNames?: PulledNameStore | undefined;
   readonly mountKey?: MountKeyStore | undefined;
   readonly removeCached?: RemoveCached | undefined;
+  /** Without it, every layer is downloaded whole. */
+  readonly loadCodec?: LoadCodec | undefined;
   /** Without it, a preheat fills only the cache. */
   readonly runtime?: ContainerRuntime | undefined;
 }
@@ -133,7 +137,7 @@ export interface AgentOptions {
 const supernodeGraceMs = 1_000;
 
 export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): Agent {
-  const { dialer, mountKey, store } = deps;
+  const { dialer, loadCodec, mountKey, store } = deps;
   const supernodes = createSupernodes(
     env,
     {
@@ -194,7 +198,10 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   const { probe } = manifests;
   const access = createAccess(env, { ...routes, ...records, downloads, probe, store });
   const fileAccess = createFileAccess(env, supernodes);
-  const readDeps = { access, downloads, hasSupernode };
+  const deltaDeps = { ...records, access, downloads, exchange, pulls, store, supernodes };
+  const deltas = loadCodec && new Deltas(env, { ...deltaDeps, loadCodec });
+  const watched = deltas?.watching(manifests) ?? manifests;
+  const readDeps = { access, deltas, downloads, hasSupernode };
   const segments = createSegments(env, { ...readDeps, fileAccess, store, supernodes });
   const fileDeps = { ...readDeps, access: fileAccess, segments, hasSupernode: hasFileSupernode };
   const files = createSwarmFiles(env, { ...fileDeps, origin: deps.origin ?? null });
@@ -202,7 +209,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   const runtimePulls = new RuntimePulls(env, deps.runtime ?? null);
   const served = withSharedLayers(
     env,
-    { ...readDeps, ...records, manifests, store },
+    { ...readDeps, ...records, manifests: watched, store },
     ending.signal,
   );
   const remoteStarts = new RemoteStarts(env, supernodes);
@@ -216,7 +223,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
     { ...mirrorDeps, source: passed, pulledNames, pulls, records, starts, mountKey },
     { ...options, asksForLogins, supernodesReadFrom: supernodes.allReadFrom },
   );
-  const loaderDeps = { ...readDeps, fileAccess, manifests, runtimePulls, remoteStarts };
+  const loaderDeps = { ...readDeps, fileAccess, manifests: watched, runtimePulls, remoteStarts };
   const reporting = withPullReports(createAgentLoader(env, loaderDeps), pulls);
   const preheat = new PreheatWorker(env, { ...reporting, remove: deps.removeCached });
   const offer = (digest: Digest): Promise<void> => downloads.offer(digest);
@@ -252,7 +259,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
         condition.run(signal),
         reports.run(signal),
         tags.run(signal),
-        runUpkeep(env, { downloads, store, access, segments, supernodes, standby }, signal),
+        runUpkeep(env, { ...readDeps, store, segments, supernodes, standby }, signal),
         standby.run(signal),
       ]);
       grace?.cancel();

@@ -40,6 +40,8 @@ export interface Exchange {
   readonly announcements?: number;
   /** On an agent: returns true if the supernode on the link records the seeders of the blob. */
   isTracker?(link: Link, digest: Digest): boolean;
+  /** The speed at which pieces arrive from all nodes together. Null if it is neither measured nor limited. */
+  readonly downloadBytesPerMs?: number | null;
   /** Returns the open links to agents. */
   agentLinks?(): Link[];
   /** Returns the current memberships, for debug pages and status. */

@@ -144,6 +144,10 @@ class MeshExchange implements Exchange {
     return this.#peers.idleSeeders(digest);
   }
 
+  get downloadBytesPerMs(): number | null {
+    return this.#requests.bytesPerMs;
+  }
+
   get announcements(): number {
     return this.#peers.announcements;
   }

@@ -81,6 +81,14 @@ export class PieceRequests {
     });
   }
 
+  /** The measured speed of arriving pieces, or the rate limit if that is lower. Null if there is neither. */
+  get bytesPerMs(): number | null {
+    const { rate } = this.#deps;
+    const measured = this.#speed.bytesPerMs;
+    if (measured === 0) return rate === null ? null : rate / 1000;
+    return Math.min(measured, (rate ?? Number.POSITIVE_INFINITY) / 1000);
+  }
+
   /** Calls `deliver`, which passes an offer to the mesh, once the memory and rate limits allow. */
   whenRoom(deliver: () => void): void {
     if (this.#waiting.length < waitingMax) this.#waiting.push(deliver);

@@ -14,3 +14,4 @@ export type {
   HeldBlob,
   PieceStore,
 } from "./piece-store.ts";
+export type { LoadCodec } from "./whole-blobs.ts";

@@ -27,6 +27,7 @@ import { BlobFile } from "../pieces/blob-file.ts";
 import { isCacheFull } from "../pieces/disk-room.ts";
 import type { PieceStore } from "../pieces/piece-store.ts";
 import { runShrinking } from "../pieces/shrinking.ts";
+import type { LoadCodec } from "../pieces/whole-blobs.ts";
 import type { RemoveCached } from "../preheat/task.ts";
 import { PreheatWorker } from "../preheat/worker.ts";
 import { countingBlobs, countingFiles } from "../source/counted-reads.ts";
@@ -98,6 +99,8 @@ export interface SupernodeDeps {
   /** The origin of files. Without it, the supernode distributes only blobs. */
   readonly files?: FileSource;
   readonly origin?: OriginHooks;
+  /** Without it, the supernode makes no deltas. */
+  readonly loadCodec?: LoadCodec | undefined;
   readonly removeCached?: RemoveCached | undefined;
   /** Returns the evicted nodes. */
   readonly evicted?: () => Iterable<NodeId>;

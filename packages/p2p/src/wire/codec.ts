@@ -3,6 +3,7 @@
 
 import { assert } from "@sampan/env";
 import { conditionForms } from "./condition-messages.ts";
+import { deltaForms } from "./delta-messages.ts";
 import { divisionForms } from "./division-messages.ts";
 import { featureNameBytesMax, featuresMax } from "./features.ts";
 import {
@@ -114,6 +115,7 @@ const forms: Forms<ControlMessage> = {
   ...keyForms,
   ...loginForms,
   ...referrersForms,
+  ...deltaForms,
   ...holderForms,
   ...preheatForms,
   ...rollOutForms,

@@ -13,6 +13,8 @@ export const protocolVersionMin = 6;
 const firstVersions = {
   /** Nodes pass on that a tag has moved, and `manifest-found` says whether it comes from records. */
   "moved-tags": 7,
+  /** Agents ask for deltas, and `pull-report` has the bytes that those have saved. */
+  deltas: 7,
 } as const;
 
 /** The compression formats for pieces, best first. A node of release 0.6.0 may have only Brotli. */

@@ -9,6 +9,7 @@
 import type { Digest } from "@sampan/oci/model";
 import type { PieceIndex } from "../core/index.ts";
 import type { ConditionMessage } from "./condition-messages.ts";
+import type { DeltaMessage } from "./delta-messages.ts";
 import type { DivisionMessage } from "./division-messages.ts";
 import type { NodeId } from "./fields.ts";
 import type { FileMessage } from "./file-messages.ts";
@@ -93,6 +94,7 @@ export type Message =
   | ImageMessage
   | LoginMessage
   | ReferrersMessage
+  | DeltaMessage
   | DivisionMessage
   | HolderMessage
   | StandbyMessage

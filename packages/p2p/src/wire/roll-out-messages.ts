@@ -2,7 +2,18 @@
 // free text: a receipt covers the image's name, and everything else is a number, a digest or a code.
 
 import type { Digest } from "@sampan/oci/model";
-import { bytes, digest, type Field, FrameError, list, record, text, u16, u48 } from "./fields.ts";
+import {
+  bytes,
+  digest,
+  type Field,
+  FrameError,
+  list,
+  record,
+  text,
+  trailing,
+  u16,
+  u48,
+} from "./fields.ts";
 import { type Forms, form, nameBytesMax } from "./forms.ts";
 import { imageLayersMax } from "./image-messages.ts";
 
@@ -50,6 +61,11 @@ export interface PullBytes {
   readonly fromSource: number;
 }
 
+export interface SavedBytes {
+  readonly total: number;
+  readonly added: number;
+}
+
 export interface PullProgress {
   readonly state: PullState;
   readonly cause: PullCause;
@@ -74,6 +90,8 @@ export type RollOutMessage =
       /** A supernode counts `total` if it has no report from the node, and otherwise `added`. */
       readonly total: PullBytes;
       readonly added: PullBytes;
+      /** The bytes that deltas have saved, counted in the same way. Requires the feature `deltas`. */
+      readonly saved?: SavedBytes | undefined;
     } & PullProgress)
   /** Cancels the node's report, because only its cache had the image and no longer does. */
   | { readonly type: "pull-withdrawn"; readonly image: PulledImage }
@@ -113,6 +131,7 @@ export const rollOutForms: Forms<RollOutMessage> = {
     movedBytes: u48,
     durationMs: u48,
     startedAgoMs: u48,
+    saved: trailing(record<SavedBytes>({ total: u48, added: u48 })),
   }),
   "preheat-tag": form(222, { image }),
   "pull-withdrawn": form(223, { image }),

@@ -136,6 +136,7 @@ export async function openAgent(
       pulledNames,
       unsentPulls: cache.unsentPulls,
       removeCached: cache.removeCached,
+      loadCodec: cache.loadCodec,
       origin: originLimit.files(origin),
       keepSupernodes: parts.keepSupernodes,
       upstreamLists: parts.upstreamLists,

@@ -3,7 +3,7 @@
 
 import { type Env, errorMessage } from "@sampan/env";
 import type { Digest } from "@sampan/oci/model";
-import { openFilePieces, type PieceStore } from "@sampan/p2p/pieces";
+import { type LoadCodec, openFilePieces, type PieceStore } from "@sampan/p2p/pieces";
 import {
   openPrivateRecords,
   openPublicRecords,
@@ -11,8 +11,10 @@ import {
   PublicContent,
   type UnsentPulls,
 } from "@sampan/p2p/source";
+import { isDeltaOf } from "@sampan/p2p/wire";
 import type { Closers } from "../closers.ts";
 import type { OriginConfig } from "../config/origin-settings.ts";
+import { lazyDeltaCodec } from "./delta-codec.ts";
 import { finishRemoval, pendingRemovals, prepareRemovals, requestRemoval } from "./removals.ts";
 import { defaultReserve } from "./reserve.ts";
 import { openUnsentPulls } from "./unsent-pulls.ts";
@@ -22,6 +24,8 @@ export interface NodeCache {
   readonly publicContent: PublicContent;
   readonly privateContent: PrivateContent;
   readonly unsentPulls: UnsentPulls;
+  /** Undefined if the process has too little memory for deltas. */
+  readonly loadCodec: LoadCodec | undefined;
   /** Requests removals as `cache remove` does, and waits for them. They stay in effect after an abort. */
   removeCached(digests: readonly Digest[], signal: AbortSignal): Promise<void>;
   /** Runs until the signal aborts. */
@@ -68,12 +72,18 @@ export async function openNodeCache(
   const unsentPulls = await openUnsentPulls(env.log, directory);
   closers.add("unsent reports of pulls", () => unsentPulls.flush());
 
-  const remove = async (node: CacheUser, digest: Digest): Promise<void> => {
+  /** Returns false if the item is still in use. */
+  const forget = async (node: CacheUser, digest: Digest): Promise<boolean> => {
     const held = await pieces.find(digest);
     const isReleased = node.release(digest);
     if (isReleased) held?.forget();
     held?.release();
-    if (!isReleased) return;
+    return isReleased;
+  };
+
+  const remove = async (node: CacheUser, digest: Digest): Promise<void> => {
+    const deltas = pieces.list().filter((item) => isDeltaOf(item.digest, digest));
+    for (const item of [...deltas, { digest }]) if (!(await forget(node, item.digest))) return;
     publicContent.remove(digest);
     privateContent.remove(digest);
     await Promise.all([records.flush(), privateFiles.records.flush()]);
@@ -91,6 +101,7 @@ export async function openNodeCache(
     publicContent,
     privateContent,
     unsentPulls,
+    loadCodec: lazyDeltaCodec(env, directory, closers),
     async removeCached(digests, signal) {
       const wanted = new Set(digests);
       for (const digest of wanted) await requestRemoval(directory, digest);

@@ -9,6 +9,7 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { layerVersions } from "@sampan/delta/testing";
 import { assert, type Result } from "@sampan/env";
 import { createNodeEnv } from "@sampan/env/node";
 import { computeDigest } from "@sampan/oci/model";
@@ -36,14 +37,16 @@ const describe = (bytes: Buffer) => ({
   digest: computeDigest(bytes),
   size: bytes.length,
 });
-const manifest = Buffer.from(
-  JSON.stringify({
-    schemaVersion: 2,
-    mediaType,
-    config: describe(config),
-    layers: [describe(layer)],
-  }),
-);
+const manifestOf = (only: Buffer): Buffer =>
+  Buffer.from(
+    JSON.stringify({
+      schemaVersion: 2,
+      mediaType,
+      config: describe(config),
+      layers: [describe(only)],
+    }),
+  );
+const manifest = manifestOf(layer);
 const byDigest = `manifests/${computeDigest(manifest)}`;
 const layerPath = `blobs/${computeDigest(layer)}`;
 const image = new Map([
@@ -64,12 +67,12 @@ async function createCluster(
 ) {
   const directory = await mkdtemp(join(tmpdir(), "sampan-cache-"));
   // A registry that serves the image in every repository, or else fails with `origin.status`.
-  const origin = { status: 200 };
+  const origin = { status: 200, paths: new Map(image) };
   const server = createServer(({ headers, url = "" }, response) => {
     const [, , repository, ...path] = url.split("/");
     const isDenied =
       repository === "private" && ![token, login].includes(headers.authorization ?? "");
-    const body = image.get(path.join("/")) ?? Buffer.alloc(0);
+    const body = origin.paths.get(path.join("/")) ?? Buffer.alloc(0);
     const known = { "content-type": mediaType, "content-length": body.length };
     response.setHeader("docker-distribution-api-version", "registry/2.0");
     if (origin.status !== 200) response.writeHead(origin.status).end();
@@ -129,7 +132,10 @@ async function createCluster(
       });
     },
     /** Returns a function that pulls the image and returns the status of each request. */
-    async agent(name: string, more: { readonly offlineTagMaxAge?: string } = {}) {
+    async agent(
+      name: string,
+      more: { readonly offlineTagMaxAge?: string; readonly downloadLimit?: string } = {},
+    ) {
       const flags = { listen: free, piecesListen: free, adminListen: "off", ...shared, ...more };
       const { config } = value(resolveAgentConfig([readFlags(flags, agentSettings)]));
       const issuer = { dataDirectory: join(directory, "supernode"), config: supernodeConfig };
@@ -147,7 +153,7 @@ async function createCluster(
           const url = `http://127.0.0.1:${listen.port}/v2/${repository}/${path}?ns=${registry}`;
           const response = await fetch(url, { headers });
           const body = Buffer.from(await response.arrayBuffer());
-          if (response.ok) ok(image.get(path)?.equals(body), path);
+          if (response.ok) ok(origin.paths.get(path)?.equals(body), path);
           statuses.push(response.status);
         }
         return statuses;
@@ -233,4 +239,26 @@ test("items are listed, and removed from running nodes", async (context) => {
   equal(value(await remove("supernode", "all")).removed.length, 3);
   deepEqual(value(await listCache(cluster.at("supernode"))), []);
   deepEqual(await pull("again", [layerPath]), [200]);
+});
+
+test("removing a layer removes the deltas from it and to it", async (context) => {
+  const cluster = await createCluster(context);
+  await cluster.supernode();
+  const pull = await cluster.agent("a", { downloadLimit: "1MiB" });
+  const layers = layerVersions(env.random, 600_000);
+  for (const [index, version] of layers.entries()) {
+    const [tag, blob] = [`manifests/build${index}`, `blobs/${computeDigest(version)}`];
+    const content = manifestOf(version);
+    cluster.origin.paths.set(`manifests/${computeDigest(content)}`, content);
+    cluster.origin.paths.set(tag, content).set(blob, version);
+    deepEqual(await pull("app", [tag, blob]), [200, 200]);
+  }
+  for (const [index, name] of ["a", "supernode"].entries()) {
+    const deltas = async (): Promise<number> =>
+      value(await listCache(cluster.at(name))).filter(({ type }) => type === "file").length;
+    equal(await deltas(), 1);
+    const items = layers.slice(index, index + 1).map((version) => computeDigest(version));
+    value(await removeFromCache({ ...cluster.at(name), items, waitMs: 60_000 }));
+    equal(await deltas(), 0);
+  }
 });

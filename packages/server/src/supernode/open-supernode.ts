@@ -134,6 +134,7 @@ export async function openSupernode(
       startFiles,
       agentPulls,
       removeCached: cache.removeCached,
+      loadCodec: cache.loadCodec,
       evicted: () => cluster.evicted ?? [],
       privateContent,
       publicContent,

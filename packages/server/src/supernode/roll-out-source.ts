@@ -100,6 +100,7 @@ function formatRollOut(rollOut: RollOutSummary): ApiRollOut {
       from_supernode: fromSupernode,
       from_origin: rollOut.readBytes + fromSource,
       direct: fromSource,
+      saved_by_deltas: rollOut.savedBytes,
     },
   };
 }

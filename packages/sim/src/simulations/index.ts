@@ -16,6 +16,7 @@ import { registry } from "./registry.ts";
 import { replication } from "./replication.ts";
 import { swarmAccess } from "./swarm-access.ts";
 import { swarmClocks } from "./swarm-clocks.ts";
+import { swarmDeltas } from "./swarm-deltas.ts";
 
 export const simulations: readonly Simulation[] = [
   kv,
@@ -33,6 +34,7 @@ export const simulations: readonly Simulation[] = [
   clocks,
   swarmClocks,
   swarmAccess,
+  swarmDeltas,
 ];
 
 export function findSimulation(name: string): Simulation | null {

@@ -2,6 +2,7 @@
 // without readers stops unless it is nearly done. A complete blob, or a layer that is read in
 // ranges, is seeded until its space is needed.
 
+import type { Scratch } from "@sampan/delta";
 import { type Env, errorCode, errorMessage, IoError, ok, type Result } from "@sampan/env";
 import { SingleFlight } from "@sampan/env/async";
 import { type ByteRange, type Digest, pieceBytes, pieceRange } from "@sampan/oci/model";
@@ -17,6 +18,7 @@ import type {
 } from "../../exchange/exchange.ts";
 import { overdraftBytes, segmentBytesMin } from "../../files/segments.ts";
 import type { HeldBlob, PieceStore } from "../../pieces/piece-store.ts";
+import { storeWhole } from "../../pieces/whole-blobs.ts";
 import { cutIntoPieces } from "../../source/piece-cutter.ts";
 import type { Refusal, Source } from "../../source/source.ts";
 import { SourceDenylist } from "../../source/source-denylist.ts";
@@ -249,6 +251,22 @@ export class Downloads {
     if (isActive() || (!held.proved && restored === null)) held.release();
     else if (restored !== null) this.#enterPartial(held, restored);
     else this.#enter({ held, ticket: null, shared: true }, {});
+  }
+
+  /**
+   * Stores and seeds a blob whose digest is verified. Returns false if the blob is active. No registry is
+   * accepted for it yet. Throws like `open`.
+   */
+  async adopt(digest: Digest, content: Scratch): Promise<boolean> {
+    if (this.#all.has(digest) || this.#opening.get(digest) !== undefined) return false;
+    // Readers wait, because they would take the pieces so far for an interrupted download.
+    await this.#opening.run(digest, async () => {
+      this.trim();
+      const held = await this.#hold({ digest, bytes: content.size }, "all");
+      if (!held.proved) await storeWhole(held, content);
+      return this.#enter({ held, ticket: null, shared: true }, {});
+    });
+    return true;
   }
 
   /** Returns true if this node has pieces of a partly read layer that this registry's clients may read. */

@@ -7,8 +7,10 @@ import type { Digest } from "@sampan/oci/model";
 import { ticketLifeMs } from "../../identity/identity.ts";
 import type { PieceStore } from "../../pieces/piece-store.ts";
 import { runShrinking } from "../../pieces/shrinking.ts";
+import { isDeltaId } from "../../wire/delta-id.ts";
 import { isFileId } from "../../wire/file-id.ts";
 import type { Access } from "../access/access.ts";
+import type { Deltas } from "../deltas/deltas.ts";
 import { verifyingMs } from "../ranges/piece-lists.ts";
 import type { Standby } from "../standby/standby.ts";
 import type { Supernodes } from "../supernodes/supernodes.ts";
@@ -21,6 +23,7 @@ export interface UpkeepDeps {
   readonly standby: Pick<Standby, "keeps">;
   readonly store: Pick<PieceStore, "list" | "shrink">;
   readonly access: Pick<Access, "renew">;
+  readonly deltas?: Pick<Deltas, "renew"> | undefined;
   readonly segments: Pick<Segments, "renew">;
   readonly supernodes: Pick<Supernodes, "connections" | "reachable">;
 }
@@ -112,7 +115,7 @@ function isTicketDue(
 
 async function renewTicket(
   env: Env,
-  { access, downloads, segments }: UpkeepDeps,
+  { access, deltas, downloads, segments }: UpkeepDeps,
   download: Download,
   signal: AbortSignal,
 ): Promise<void> {
@@ -121,7 +124,8 @@ async function renewTicket(
   download.dispatch({ type: "ticket-asked", nowMs: env.clock.monotonic(), retryMs });
   try {
     if (isFileId(wanted.digest)) {
-      const ticket = await segments.renew(wanted, signal);
+      const owner = deltas !== undefined && isDeltaId(wanted.digest) ? deltas : segments;
+      const ticket = await owner.renew(wanted, signal);
       // The missing pieces of a changed file will never arrive.
       if (ticket === "changed") downloads.discard(download);
       else if (ticket !== null) download.takeTicket(ticket);

@@ -22,6 +22,7 @@ import type { PieceStore } from "../../pieces/piece-store.ts";
 import type { Refusal, Source } from "../../source/source.ts";
 import type { BlobRequest } from "../../wire/messages.ts";
 import type { Permission } from "../access/permissions.ts";
+import type { Deltas } from "../deltas/deltas.ts";
 import { unproved } from "../downloads/admissions.ts";
 import type { Download } from "../downloads/download.ts";
 import type { Downloads } from "../downloads/downloads.ts";
@@ -37,6 +38,7 @@ export interface BodyDeps {
     "open" | "close" | "discard" | "findList" | "lists" | "verifyWhole"
   >;
   readonly segments: Pick<Segments, "parts" | "reportMismatch">;
+  readonly deltas?: Pick<Deltas, "prepare"> | undefined;
   readonly source: Pick<Source, "read">;
   readonly store: Pick<PieceStore, "find" | "hasher">;
   readonly hasSupernode: () => boolean;
@@ -114,7 +116,11 @@ export async function* readBody(
   let position = range.start;
   let mayPass = true;
   try {
-    for await (const chunk of readStored(env, deps, request, signal)) {
+    const stored =
+      isPart || deps.deltas === undefined
+        ? request
+        : { ...request, permission: await deps.deltas.prepare(wanted, permission, signal) };
+    for await (const chunk of readStored(env, deps, stored, signal)) {
       position += chunk.length;
       yield chunk;
     }

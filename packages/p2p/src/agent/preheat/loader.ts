@@ -13,6 +13,7 @@ import type { Refusal } from "../../source/source.ts";
 import type { BlobRequest } from "../../wire/messages.ts";
 import type { Access } from "../access/access.ts";
 import type { Permission } from "../access/permissions.ts";
+import type { Deltas } from "../deltas/deltas.ts";
 import type { Download } from "../downloads/download.ts";
 import type { Downloads } from "../downloads/downloads.ts";
 import type { FileAccess } from "../files/file-access.ts";
@@ -24,6 +25,7 @@ import type { RuntimePulls } from "./runtime-pulls.ts";
 export interface AgentLoaderDeps {
   readonly access: Access;
   readonly fileAccess: FileAccess;
+  readonly deltas?: Pick<Deltas, "prepare"> | undefined;
   readonly manifests: Pick<Manifests, "find">;
   readonly downloads: Pick<Downloads, "open" | "want" | "close">;
   readonly remoteStarts: Pick<RemoteStarts, "find">;
@@ -119,7 +121,9 @@ export function createAgentLoader(env: Env, deps: AgentLoaderDeps): Loader {
     manifest: (request, signal) => waiter.ask(() => manifests.find(request, signal), signal),
     pull: (image, credential, signal) => deps.runtimePulls.pull(image, credential, signal),
     async blob(request, report, signal) {
-      await load(await authorize(request, signal), report, signal);
+      const given = await authorize(request, signal);
+      const permission = await deps.deltas?.prepare(request(), given.permission, signal);
+      await load({ ...given, permission: permission ?? given.permission }, report, signal);
     },
     async findStart(request, signal) {
       const { ticket } = (await authorize(() => ({ ...request, isPart: true }), signal)).permission;

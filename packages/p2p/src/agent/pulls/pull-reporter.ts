@@ -17,6 +17,7 @@ interface Sent {
   /** Changes with anything that is worth a report. */
   readonly summary: string;
   readonly bytes: PullBytes;
+  readonly savedBytes: number;
 }
 
 /** A change of state is reported at once. A lazy container goes on reading after its pull has ended. */
@@ -45,11 +46,11 @@ export class PullReporter {
     if (pull.isWithdrawn) this.#withdraw(pull);
     const progress = pull.progress(now);
     if (progress === null) return true;
-    const { image, manifests, size } = pull;
+    const { image, manifests, savedBytes, size } = pull;
     const { cause, movedBytes, state } = progress;
     const outcome = state === "pulling" ? state : `${state} ${cause}`;
     const total = { ...pull.bytes };
-    const summary = [state, cause, movedBytes, ...Object.values(total)].join();
+    const summary = [state, cause, movedBytes, savedBytes, ...Object.values(total)].join();
     const sent = this.#sent.getOrInsertComputed(pull, () => new Map());
     const links = this.#links();
     const [owner] = rankByRendezvous(links.map(rendezvousName), imageKey(image));
@@ -68,8 +69,27 @@ export class PullReporter {
         continue;
       }
       const added = subtract(total, earlier?.bytes ?? noBytes);
-      sent.set(name, { link: new WeakRef(link), at: now, outcome, summary, bytes: total });
-      link.send({ type: "pull-report", image, manifests, size, total, added, ...progress });
+      sent.set(name, {
+        link: new WeakRef(link),
+        at: now,
+        outcome,
+        summary,
+        bytes: total,
+        savedBytes,
+      });
+      const saved = link.supports("deltas") && {
+        saved: { total: savedBytes, added: savedBytes - (earlier?.savedBytes ?? 0) },
+      };
+      link.send({
+        type: "pull-report",
+        image,
+        manifests,
+        size,
+        total,
+        added,
+        ...progress,
+        ...saved,
+      });
     }
     return isCurrent;
   }

@@ -58,6 +58,8 @@ export class Pull {
   /** Once it is set, this object follows no further request. */
   isWithdrawn = false;
   readonly bytes = { fromPeers: 0, fromSupernode: 0, fromSource: 0 };
+  /** The bytes that deltas have saved. */
+  savedBytes = 0;
   readonly reads = new Set<BlobRead>();
   readonly #platforms = new Map<Digest, Platform>();
   readonly #blobs = new Map<Digest, Blob>();

@@ -134,11 +134,19 @@ export class Pulls {
 
   /** Counts bytes that the agent has read from a registry. */
   readDirectly(digest: Digest, bytes: number): void {
-    const listing = this.#listing(digest).filter(({ state }) => state !== null);
-    const pull = listing.find(({ state }) => state === "pulling") ?? listing[0];
+    const pull = this.#payerOf(digest);
     if (pull === undefined) return;
     pull.received(digest, "fromSource", bytes);
     this.#direct.add(digest);
+    this.#activate(pull);
+  }
+
+  /** Counts the traffic of the delta from which a layer was rebuilt, and the bytes that it has saved. */
+  rebuilt(layer: Digest, delta: Digest, savedBytes: number): void {
+    const pull = this.#payerOf(layer);
+    if (pull === undefined) return;
+    this.#countSwarmBytes(pull, delta);
+    pull.savedBytes += savedBytes;
     this.#activate(pull);
   }
 
@@ -193,6 +201,12 @@ export class Pulls {
   /** Returns the pulls whose manifests list the blob, the most recent first. */
   #listing(digest: Digest): Pull[] {
     return [...this.#pulls.values()].filter((pull) => pull.lists(digest)).reverse();
+  }
+
+  /** Returns the pull to which the traffic for a blob belongs. */
+  #payerOf(digest: Digest): Pull | undefined {
+    const listing = this.#listing(digest).filter(({ state }) => state !== null);
+    return listing.find(({ state }) => state === "pulling") ?? listing[0];
   }
 
   #activate(pull: Pull): void {

@@ -21,6 +21,7 @@ import {
 export type SupernodeRequest =
   | Omit<MessageOf<"find" | "find-part" | "find-size">, "request">
   | Omit<MessageOf<"find-image">, "request">
+  | Omit<MessageOf<"find-delta">, "request">
   | Omit<MessageOf<"login">, "request">
   | Omit<MessageOf<"referrers">, "request">
   | Omit<MessageOf<"find-file">, "request">
@@ -32,6 +33,7 @@ export type Reply = MessageOf<
   | "manifest-found"
   | "file-found"
   | "image-found"
+  | "delta-found"
   | "segment-found"
   | "login-verdict"
   | "referrers-found"
@@ -286,6 +288,7 @@ function isReply(message: Message): message is Reply {
     "manifest-found",
     "file-found",
     "image-found",
+    "delta-found",
     "segment-found",
     "login-verdict",
     "referrers-found",

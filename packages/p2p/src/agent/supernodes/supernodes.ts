@@ -12,7 +12,8 @@ import type { SupernodeConnection, SupernodeRequest } from "./connection.ts";
 import { SupernodeConnections, type SupernodeConnectionsDeps } from "./connections.ts";
 import { SupernodeUpstreams, type UpstreamListStore } from "./upstreams.ts";
 
-type ReplyType = "found" | "manifest-found" | "file-found" | "segment-found" | "referrers-found";
+type ReplyType =
+  "found" | "manifest-found" | "file-found" | "segment-found" | "referrers-found" | "delta-found";
 
 /** Null means that no supernode responded, so the caller must query the source. */
 export type Answer<Type extends ReplyType> = Result<MessageOf<Type>, Refusal> | null;
@@ -38,6 +39,10 @@ export interface Supernodes {
     signal: AbortSignal,
   ): Promise<Answer<"segment-found">>;
   find(wanted: BlobRequest, signal: AbortSignal): Promise<Result<Found, Refusal> | null>;
+  findDelta(
+    wanted: Omit<MessageOf<"find-delta">, "type" | "request">,
+    signal: AbortSignal,
+  ): Promise<Answer<"delta-found">>;
   /** Returns the supernode that gets a request about `subject` first, if any responds. */
   ownerOf(subject: string): SupernodeConnection | undefined;
   manifest(wanted: ManifestRequest, signal: AbortSignal): Promise<Answer<"manifest-found">>;
@@ -93,6 +98,7 @@ export function createSupernodes(
     for (const connection of rankConnections(connections.all, subject)) {
       // A supernode that reads another host gets no credential, and its challenges reach no client.
       const { link } = connection;
+      if (query.type === "find-delta" && !link?.supports("deltas")) return null;
       const differs =
         "credential" in query && link !== null && upstreams.differs(link, query.registry);
       const withholds = differs && query.credential !== "";
@@ -127,6 +133,10 @@ export function createSupernodes(
       const type = isHead ? "find-size" : isPart ? "find-part" : "find";
       const query = { ...wanted, type } as const;
       return ask(wanted.digest, { query, expected: "found" }, signal);
+    },
+    findDelta: (wanted, signal) => {
+      const query = { type: "find-delta", ...wanted } as const;
+      return ask(wanted.digest, { query, expected: "delta-found" }, signal);
     },
     findFile: (subject, wanted, signal) => {
       const query = { type: "find-file", ...wanted } as const;

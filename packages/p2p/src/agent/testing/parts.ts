@@ -8,6 +8,7 @@ import { createExchange } from "../../exchange/index.ts";
 import type { createKeys } from "../../exchange/testing/keys.ts";
 import type { FileSource } from "../../files/index.ts";
 import { createMemoryPieces, type MemoryPieces, type PieceStore } from "../../pieces/index.ts";
+import type { LoadCodec } from "../../pieces/whole-blobs.ts";
 import type { RuntimeStore } from "../../runtime-store/runtime-store.ts";
 import {
   type PrivateContent,
@@ -34,6 +35,8 @@ export interface Cluster {
   readonly keys: ReturnType<typeof createKeys>;
   readonly source: Source;
   readonly evicted?: ReadonlySet<NodeId>;
+  /** Without it, there are no deltas. */
+  readonly loadCodec?: LoadCodec | undefined;
   /** The origin of files. */
   readonly files?: FileSource;
   /** What the nodes have saved for their next start, by name. */
@@ -54,6 +57,8 @@ export interface AgentSettings {
   readonly mountKey?: MountKeyStore;
   readonly pulledNames?: PulledNameStore | undefined;
   readonly runtime?: ContainerRuntime | undefined;
+  /** In bytes per second. */
+  readonly downloadRate?: number | undefined;
 }
 
 export interface SupernodeSettings {
@@ -88,6 +93,7 @@ export function runAgent(
       source,
       ...(cluster.files === undefined ? {} : { origin: cluster.files }),
       store: settings.store,
+      loadCodec: cluster.loadCodec,
       privateContent: cluster.privateContentOf?.(env, settings.name),
       publicContent: publicContentOf(env, cluster, settings.name),
       runtimeStore: settings.runtimeStore,
@@ -102,7 +108,11 @@ export function runAgent(
         const mesh = createMesh({ seed: 1, superSeeds: false, sendingMax: 8, neighboursAim: 24 });
         const { verifier } = keys;
         const deps = { ...owner, node: self.node, mesh, dialer, verifier, signer: null };
-        return createExchange(env, deps, { zone: "", uploadRate: null, downloadRate: null });
+        return createExchange(env, deps, {
+          zone: "",
+          uploadRate: null,
+          downloadRate: settings.downloadRate ?? null,
+        });
       },
     },
     {
@@ -135,6 +145,7 @@ export function runSupernode(
       unsentPulls: unsentPullsOf(cluster, name),
       ...(cluster.files === undefined ? {} : { files: cluster.files }),
       dialer: cluster.network.dialer(self),
+      loadCodec: cluster.loadCodec,
       pieces,
     },
     { zone: "", uploadRate: null, supernodes: others, upstreams },

@@ -48,6 +48,9 @@ export class VirtualCluster {
   runtime: ContainerRuntime | undefined;
   privateContentOf: Cluster["privateContentOf"];
   publicRecords: Cluster["publicRecords"];
+  loadCodec: Cluster["loadCodec"];
+  /** The download limit of agents started from now on, in bytes per second. */
+  downloadRate: number | undefined;
   readonly #running = new Set<Running>();
   readonly #latest = new Map<string, SimulatedProcess>();
   readonly #mountKeys = new Map<string, string>();
@@ -73,7 +76,7 @@ export class VirtualCluster {
   agent(name: string, pieces?: MemoryPieces, bytesMax = 64 * MiB): VirtualAgent {
     const env = this.#env(name);
     const store = pieces?.restart() ?? createMemoryPieces(env, { bytesMax });
-    const { supernodes, runtime } = this;
+    const { downloadRate, supernodes, runtime } = this;
     const save = (lists: UpstreamLists): void => {
       this.upstreamLists = lists;
     };
@@ -83,7 +86,15 @@ export class VirtualCluster {
       save: (key: string) => void this.#mountKeys.set(name, key),
     };
     const running = this.#track(
-      runAgent(env, this, { name, supernodes, store, upstreamLists, mountKey, runtime }),
+      runAgent(env, this, {
+        name,
+        supernodes,
+        store,
+        upstreamLists,
+        mountKey,
+        runtime,
+        downloadRate,
+      }),
     );
     const { agent } = running;
     const request = (path: string, options?: RequestOptions): Promise<Got> => {

@@ -16,6 +16,7 @@ import {
 import { type Digest, formatCacheIdentity, parseDigest, verifyDigest } from "@sampan/oci/model";
 import { redactUrl } from "../../files/file-request.ts";
 import type { Trust } from "../../identity/identity.ts";
+import type { PieceStore } from "../../pieces/piece-store.ts";
 import type { PrivateContent } from "../../source/private-content.ts";
 import type { UnsentPulls } from "../../source/pull-reports.ts";
 import { askForReferrers } from "../../source/referrers.ts";
@@ -38,6 +39,7 @@ import type { ImagePermissions } from "../access/image-permissions.ts";
 import { Leases } from "../access/leases.ts";
 import { answerLogin } from "../access/offline-logins.ts";
 import { Permissions } from "../access/permissions.ts";
+import { DeltaRequests, type DeltaRequestsDeps, noDelta } from "../deltas/delta-requests.ts";
 import { FileRequests, type FileRequestsDeps } from "../files/file-requests.ts";
 import type { SegmentedFileDeps } from "../files/segmented-file.ts";
 import type { Receipts } from "../roll-outs/receipts.ts";
@@ -61,7 +63,11 @@ const messageCharsMax = 1_000;
 
 export interface AgentRequestsDeps extends FileRequestsDeps, SegmentedFileDeps {
   readonly source: Source;
-  readonly swarms: SegmentedFileDeps["swarms"] & Pick<Swarms, "admitIfOpen">;
+  readonly swarms: SegmentedFileDeps["swarms"] &
+    Pick<Swarms, "admitIfOpen"> &
+    DeltaRequestsDeps["swarms"];
+  readonly pieces: PieceStore;
+  readonly loadCodec?: DeltaRequestsDeps["loadCodec"] | undefined;
   readonly images: ImagePermissions;
   readonly lostAgents: LostAgents;
   readonly receipts: Pick<Receipts, "issue">;
@@ -71,7 +77,7 @@ export interface AgentRequestsDeps extends FileRequestsDeps, SegmentedFileDeps {
 }
 
 type AgentRequest =
-  | MessageOf<"find-file" | "find-image" | "find-segment" | "login" | "referrers">
+  | MessageOf<"find-delta" | "find-file" | "find-image" | "find-segment" | "login" | "referrers">
   | BlobQuery
   | ManifestQuery;
 type BlobQuery = MessageOf<"find" | "find-part" | "find-size">;
@@ -80,6 +86,7 @@ type Reply = MessageOf<
   | "found"
   | "manifest-found"
   | "image-found"
+  | "delta-found"
   | "file-found"
   | "segment-found"
   | "login-verdict"
@@ -90,6 +97,7 @@ const requestTypes: ReadonlySet<string> = new Set<AgentRequest["type"]>([
   "find",
   "find-part",
   "find-size",
+  "find-delta",
   "find-file",
   "find-image",
   "find-segment",
@@ -106,6 +114,7 @@ export class AgentRequests {
   readonly #signal: AbortSignal;
   readonly #leases: Leases;
   readonly #blobs: Blobs;
+  readonly #deltas: DeltaRequests | null;
   readonly #queue: PullQueue;
   /** The requests that are waiting in it. */
   readonly #queued = new WeakSet<AgentRequest>();
@@ -135,6 +144,10 @@ export class AgentRequests {
     this.#leases = new Leases(env, deps, signal);
     const permissions = new Permissions(env, deps.source);
     this.#blobs = new Blobs(env, { ...deps, permissions }, signal);
+    const { loadCodec } = deps;
+    this.#deltas = loadCodec
+      ? new DeltaRequests(env, { ...deps, loadCodec, blobs: this.#blobs }, signal)
+      : null;
     this.#queue = new PullQueue(env.clock);
     this.#bursts = new PullBursts(env, { ...deps, blobs: this.#blobs });
     const manifest: Source["manifest"] = (wanted, until) => {
@@ -254,6 +267,10 @@ export class AgentRequests {
   async #replyTo(link: Link, query: AgentRequest): Promise<Result<Reply, Refusal>> {
     if (query.type === "find-file") return await this.#file(link, query);
     if (query.type === "find-segment") return await this.#segment(link, query);
+    if (query.type === "find-delta") {
+      if (this.#deltas === null) return noDelta("the supernode has too little memory");
+      return await this.#fromSource(query, this.#deltas.find(link, query));
+    }
     if (query.type === "login") {
       return ok(await answerLogin(this.#env, this.#deps.privateContent?.grants, query));
     }

@@ -50,6 +50,7 @@ interface RollOut {
   readonly rows: NodeRows;
   readonly receivedBytes: ByteCounts;
   readonly origin: OriginShare;
+  savedBytes: number;
   size: number;
   startMs: number;
   updateMs: number;
@@ -181,6 +182,7 @@ export class RollOuts implements RollOutReader {
       rows: new NodeRows(),
       receivedBytes: noBytes(),
       origin: { readBytes: 0 },
+      savedBytes: 0,
       size: 0,
       startMs: 0,
       updateMs: -ageMsMax,
@@ -196,6 +198,7 @@ export class RollOuts implements RollOutReader {
     const node = isNew ? this.#names.retain(link.node, link.hello.name) : known;
     if (isNew) this.#rowCount += 1;
     addBytes(rollOut.receivedBytes, isNew ? report.total : report.added);
+    rollOut.savedBytes += report.saved?.[isNew ? "total" : "added"] ?? 0;
     const agoMs = Math.min(report.startedAgoMs, ageMsMax);
     const startMs = this.#nowOf(rollOut) - agoMs;
     const durationMs = Math.min(report.durationMs, agoMs);
@@ -267,6 +270,7 @@ export class RollOuts implements RollOutReader {
       counts: { ...rollOut.rows.counts, "not-pulled": notPulled, "not-reporting": 0 },
       connectedNodes: links.length,
       receivedBytes: { ...rollOut.receivedBytes },
+      savedBytes: rollOut.savedBytes,
       readBytes: rollOut.origin.readBytes,
     };
   }

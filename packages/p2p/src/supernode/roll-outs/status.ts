@@ -17,6 +17,8 @@ export interface RollOutSummary extends ImageName {
   readonly connectedNodes: number;
   /** What the nodes have received. */
   readonly receivedBytes: PullBytes;
+  /** The size of the layers that nodes have rebuilt, less the size of their deltas. */
+  readonly savedBytes: number;
   /** What this supernode has read from the origin. */
   readonly readBytes: number;
 }

@@ -208,6 +208,11 @@ export class Swarms {
     }
   }
 
+  /** Opens a cache entry without a swarm. Idle swarms give way to it. Throws IoError `disk-full`. */
+  hold(id: Digest, bytes: number): Promise<HeldBlob> {
+    return this.#space.makeRoom(id, () => this.#deps.pieces.open(id, bytes));
+  }
+
   /** Returns true if the swarm is open or opening. */
   has(digest: Digest): boolean {
     return this.#opening.has(digest);

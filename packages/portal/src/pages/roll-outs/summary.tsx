@@ -38,7 +38,13 @@ export function Reach({ rollOut }: RollOutProps): ReactNode {
 export function Bytes({ rollOut }: RollOutProps): ReactNode {
   const t = useText();
   const { bytes, number } = useFormats();
-  const { from_peers, from_supernode, from_origin, direct } = rollOut.bytes;
+  const {
+    from_peers,
+    from_supernode,
+    from_origin,
+    direct,
+    saved_by_deltas: saved = 0,
+  } = rollOut.bytes;
   const received = from_peers + from_supernode + direct;
   const share = (part: number) => t("share", { share: number(percent(part, received)) });
   const copies = { copies: number(from_origin / rollOut.size), direct: bytes(direct) };
@@ -48,7 +54,7 @@ export function Bytes({ rollOut }: RollOutProps): ReactNode {
     </data>
   );
   return (
-    <SimpleGrid cols={{ base: 1, xs: 3 }}>
+    <SimpleGrid cols={saved > 0 ? { base: 1, xs: 2, md: 4 } : { base: 1, xs: 3 }}>
       <Stat label={t("fromPeers")} value={exact(from_peers)} hint={share(from_peers)} />
       <Stat
         label={t("fromSupernodes")}
@@ -60,6 +66,13 @@ export function Bytes({ rollOut }: RollOutProps): ReactNode {
         value={exact(from_origin)}
         hint={rollOut.size > 0 && t(direct > 0 ? "direct" : "copies", copies)}
       />
+      {saved > 0 && (
+        <Stat
+          label={t("savedByDeltas")}
+          value={exact(saved)}
+          hint={t("savedShare", { share: number(percent(saved, received + saved)) })}
+        />
+      )}
     </SimpleGrid>
   );
 }

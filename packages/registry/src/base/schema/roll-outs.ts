@@ -74,6 +74,8 @@ const bytesSchema = {
     from_origin: integer,
     /** The part of `from_origin` that agents read themselves. */
     direct: integer,
+    /** The size of the layers that nodes rebuilt, less that of their deltas. Supernodes of 0.6.0 omit it. */
+    saved_by_deltas: integer,
   },
 } as const;
 
