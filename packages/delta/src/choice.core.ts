@@ -18,7 +18,7 @@ export function mayHaveDelta({ size, mediaType }: Layer): boolean {
 }
 
 /** A base that is this many times smaller or larger is taken to be another layer. */
-const sizeRatioMax = 4;
+export const sizeRatioMax = 4;
 
 /**
  * Returns the layers that `target` has probably replaced, the likeliest first. `layers` are those of its own
@@ -47,6 +47,9 @@ export function rankBases<Found extends Layer>(
   }
   return [...costs.values()].sort((a, b) => a.cost - b.cost).map(({ layer }) => layer);
 }
+
+/** What one core is assumed to rebuild until it has been measured. */
+export const rebuiltBytesPerMs = 40_000;
 
 export interface Transfer {
   readonly size: number;

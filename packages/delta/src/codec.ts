@@ -1,6 +1,7 @@
 // The interface of the codec, and its implementation in memory for tests and simulations.
 
 import { IoError, ok, type Result } from "@sampan/env";
+import { rebuiltBytesPerMs } from "./choice.core.ts";
 import type { Content } from "./content.ts";
 import {
   type ApplyRequest,
@@ -32,9 +33,6 @@ export interface DeltaCodec {
   /** Stops the threads. Work in progress fails as `unavailable`. */
   close(): Promise<void>;
 }
-
-/** What one core is assumed to rebuild until it has been measured. */
-export const rebuiltBytesPerMs = 40_000;
 
 export async function* limited(
   chunks: AsyncIterable<Uint8Array>,

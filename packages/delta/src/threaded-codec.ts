@@ -14,7 +14,8 @@ import {
   withAnySignal,
 } from "@sampan/env";
 import { Semaphore } from "@sampan/env/async";
-import { type DeltaCodec, type DeltaResult, limited, rebuiltBytesPerMs } from "./codec.ts";
+import { rebuiltBytesPerMs } from "./choice.core.ts";
+import { type DeltaCodec, type DeltaResult, limited } from "./codec.ts";
 import { openScratchFile, scratchIn } from "./scratch-file.ts";
 import { type DeltaFailure, inputBytes, outputBytesMax, type Task } from "./tasks.ts";
 import type { WorkerRequest } from "./worker.ts";

@@ -11,6 +11,7 @@
 // `initialise` must have run on the store before the first request.
 
 import type { BackupSource } from "@sampan/backup/source";
+import type { DeltaCodec } from "@sampan/delta";
 import type { Env } from "@sampan/env";
 import { bindChecks } from "@sampan/env/health";
 import type { LongSnapshots, Store } from "@sampan/kv/txn";
@@ -52,6 +53,7 @@ import {
 } from "./content/index.ts";
 import {
   createDeliveryFeatures,
+  createDeltasFeature,
   type PreheatSwarm,
   type RetentionDeps,
   type WebhookOptions,
@@ -99,6 +101,8 @@ export interface RegistryDeps extends OperationHost, Pick<ConversionDeps, "conve
   readonly blobs: BlobStore;
   /** Opens the connections of replication. By default they use the network. */
   readonly connect?: Connect;
+  /** By default, deltas use threads and `spoolDirectory`. Without either, blobs travel whole. */
+  readonly deltaCodec?: DeltaCodec | undefined;
   /** Gives backups the files of the data directory. */
   readonly backupHost?: BackupHost | undefined;
   /** The built-in provider of preheat policies. */
@@ -308,6 +312,8 @@ function createContentServices(
   const { blobs } = diskGuard;
 
   const security = createSecurityArea(env, { store, blobs }, options);
+  const deltaFeature = createDeltasFeature(env, { ...deps, blobs }, options);
+  const { deltas } = deltaFeature;
   const pullDeps = { store, blobs, auth, checks: security.checks };
   const proxyCache = createProxyCacheFeature(
     env,
@@ -325,6 +331,7 @@ function createContentServices(
       outcomes,
       pullPolicy: createPullPolicy(env, pullDeps),
       purges: createPurgeGate(env, unfenced),
+      deltas,
       findMissHandler: proxyCache.findMissHandler,
       ...createNameRouting(env, { store, auth }, options.registryNames),
     },
@@ -344,7 +351,7 @@ function createContentServices(
     flushPulls,
     awaitReports: counter.awaitReports,
     backupSource: backup.source,
-    earlier: [pulls, diskGuard, backup, upstreams],
+    earlier: [pulls, diskGuard, backup, upstreams, deltaFeature],
   };
 }
 

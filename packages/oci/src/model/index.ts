@@ -8,6 +8,18 @@ export {
   silencesMax,
   summarizeSilences,
 } from "./cache-identity.ts";
+export {
+  type DeltaBase,
+  type DeltaBases,
+  deltaBasesMax,
+  deltaBasesPath,
+  deltaFormat,
+  deltaPath,
+  deltasHeader,
+  deltaWaitMsMax,
+  linkProbeBytes,
+  parseDeltaBases,
+} from "./deltas.ts";
 export { type Annotations, type Descriptor, isAttestation, type Platform } from "./descriptor.ts";
 export type { Digest, DigestAlgorithm, Digester } from "./digest.ts";
 export {

@@ -25,6 +25,7 @@ export {
   platformsOf,
 } from "./copy/platform.ts";
 export type { RemoteBlob } from "./distribution/blobs.ts";
+export type { DeltaPair, RemoteDelta, RemoteDeltas } from "./distribution/deltas.ts";
 export { validNames } from "./distribution/lists.ts";
 export { BoundedList } from "./distribution/lists-limit.ts";
 export type { ManifestContent, RemoteManifest } from "./distribution/manifests.ts";

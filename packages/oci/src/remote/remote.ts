@@ -8,6 +8,7 @@ import type { TlsOptions } from "./connections/tls-settings.ts";
 import type { GetBlobOptions, RemoteBlob } from "./distribution/blobs.ts";
 import { deleteBlob, getBlob, headBlob } from "./distribution/blobs.ts";
 import { requestConversion } from "./distribution/conversion.ts";
+import { createRemoteDeltas, type RemoteDeltas, watchDeltaOffer } from "./distribution/deltas.ts";
 import type { ListOptions } from "./distribution/lists.ts";
 import { listRepositories, listTags, ping } from "./distribution/lists.ts";
 import type { ManifestContent, ManifestHead, RemoteManifest } from "./distribution/manifests.ts";
@@ -75,6 +76,8 @@ export interface Remote {
 }
 
 export interface RemoteRepository {
+  /** Absent if the repository is not a registry's. */
+  readonly deltas?: RemoteDeltas | undefined;
   /** Verifies the bytes against the requested digest, or the one that the registry returns. */
   getManifest(
     reference: Reference,
@@ -139,7 +142,7 @@ export interface RemoteRepository {
 
 export function createRemote(env: Env, deps: RemoteDeps, options: RemoteOptions): Remote {
   const { registry, userAgent, hasDeleteAction } = options;
-  const http = deps.http ?? createHttpClient(env, options);
+  const http = watchDeltaOffer(deps.http ?? createHttpClient(env, options));
   const { credentials } = deps;
   const authorization = createAuthorization(env, { http, credentials, registry, hasDeleteAction });
   const retriesMax = options.retriesMax ?? retriesDefault;
@@ -158,6 +161,7 @@ export function createRemote(env: Env, deps: RemoteDeps, options: RemoteOptions)
         cache,
       };
       return {
+        deltas: createRemoteDeltas(env, endpoint, http.isOffered),
         getManifest: (reference, signal) => getManifest(endpoint, reference, signal),
         headManifest: (reference, signal, report) =>
           headManifest(endpoint, reference, { ...report, signal }),

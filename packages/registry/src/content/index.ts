@@ -80,6 +80,7 @@ export {
   unverified,
 } from "./assessments/verdict-types.core.ts";
 export {
+  type BlobOf,
   commitBlob,
   condemnLinksPage,
   type FoundBlob,
@@ -151,8 +152,10 @@ export type {
   Shown,
 } from "./distribution/context.ts";
 export { createDistributionServices, type DistributionServices } from "./distribution/create.ts";
+export type { BlobPair, Deltas, Rebuild } from "./distribution/deltas.ts";
 export type { Distribution } from "./distribution/distribution.ts";
 export { blobReply, getBlob, rangesOf, type ServedBlob } from "./distribution/endpoints/blobs.ts";
+export { getDelta, getDeltaBases } from "./distribution/endpoints/deltas.ts";
 export {
   cacheOf,
   getManifest,

@@ -1,5 +1,6 @@
 // What the areas above this one may import. README.md describes the area.
 
+export { createDeltasFeature } from "./deltas/feature.ts";
 export { createDeliveryFeatures } from "./features.ts";
 export {
   removePolicy as removePreheatPolicy,

@@ -35,8 +35,8 @@ export function isPull(request: Pick<IncomingMessage, "method" | "url" | "header
   const { authorization } = request.headers;
   if (authorization !== undefined && !/^bearer /i.test(authorization)) return false;
   const path = pathOf(request as IncomingMessage);
-  // Only the main process hashes the pieces of a blob, so that it is read once.
-  if (path.includes("/_sampan/pieces/")) return false;
+  // Only the main process hashes the pieces of a blob and makes deltas, so that each is done once.
+  if (path.includes("/_sampan/")) return false;
   return path.startsWith("/v2/") && !path.includes("/blobs/uploads/");
 }
 

@@ -10,6 +10,7 @@ import type { PullCounter } from "../pulls/pulls.job.ts";
 import type { ConcurrencyLimit, PerClientLimit } from "./concurrency-limit.ts";
 import type { DamageChecks } from "./damage-checks.ts";
 import type { DeletionGate } from "./deletion-gate.ts";
+import type { Deltas } from "./deltas.ts";
 import type { NoteLayerRead } from "./layer-reads.ts";
 import type { PieceHashing } from "./piece-hashing.ts";
 import type { ProjectCache } from "./project-cache.ts";
@@ -58,6 +59,10 @@ export interface DistributionContext {
   readonly pool: UploadBuffers;
   readonly hashes: HashPool;
   readonly pieceHashing: PieceHashing;
+  /** If absent, every blob travels whole. */
+  readonly deltas?: Deltas | undefined;
+  /** The uploaded deltas whose blobs are being rebuilt. `Deltas.rebuild` limits their number. */
+  readonly deltaUploads: Map<string, Promise<Reply>>;
   readonly damage: DamageChecks;
   readonly intake: UploadIntake;
   readonly sessions: UploadSessions;

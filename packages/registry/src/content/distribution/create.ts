@@ -28,6 +28,7 @@ import type {
 } from "./context.ts";
 import { createDamageChecks } from "./damage-checks.ts";
 import { createDeletionGate } from "./deletion-gate.ts";
+import type { Deltas } from "./deltas.ts";
 import { createDistribution, type Distribution } from "./distribution.ts";
 import { noteFailedPull } from "./failed-pulls.ts";
 import { createHttpEdge, type HttpEdge } from "./http/edge.ts";
@@ -68,6 +69,8 @@ export interface DistributionDeps {
   /** If absent, every name stands for itself. */
   readonly resolveName?: ResolveName;
   readonly checkPush?: CheckPush;
+  /** If absent, every blob travels whole. */
+  readonly deltas?: Deltas | undefined;
 }
 
 export interface DistributionOptions {
@@ -146,6 +149,8 @@ export function createDistributionServices(
     pool,
     hashes,
     pieceHashing,
+    deltas: deps.deltas,
+    deltaUploads: new Map(),
     damage,
     intake: createUploadIntake(env, { pool, totals: deps.outcomes?.totals }),
     sessions,

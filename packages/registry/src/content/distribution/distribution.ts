@@ -16,6 +16,7 @@ import type {
   Resolution,
 } from "./context.ts";
 import { getBlob } from "./endpoints/blobs.ts";
+import { offeringDeltas } from "./endpoints/deltas.ts";
 import { noteFailedPull } from "./failed-pulls.ts";
 import { createMatcher, type Match } from "./matcher.ts";
 import { dispatch } from "./miss-handler.ts";
@@ -53,7 +54,8 @@ export function createDistribution(context: DistributionContext): Distribution {
       try {
         const reply = await answerMatch(context, match, request);
         const isRefusal = reply.status === 401 || reply.status === 403;
-        return isRefusal ? adaptRefusal(reply, match, request) : reply;
+        if (isRefusal) return adaptRefusal(reply, match, request);
+        return context.deltas === undefined ? reply : offeringDeltas(request, reply);
       } catch (error) {
         await noteFailedPull(context, match, error);
         return { ...replyToFailure(context.env, request, error), cause: errorMessage(error) };

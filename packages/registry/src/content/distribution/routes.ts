@@ -6,6 +6,8 @@ import type { DistributionContext, RepositoryRoute, RouteBase } from "./context.
 import { deleteBlob, getBlob } from "./endpoints/blobs.ts";
 import { getCatalog } from "./endpoints/catalog.ts";
 import { postConversion } from "./endpoints/conversion.ts";
+import { postLinkProbe, putDelta } from "./endpoints/delta-uploads.ts";
+import { getDelta, getDeltaBases } from "./endpoints/deltas.ts";
 import { putManifest } from "./endpoints/manifest-push.ts";
 import { deleteManifest, getManifest, headManifest } from "./endpoints/manifests.ts";
 import { getPieceHashes } from "./endpoints/piece-hashes.ts";
@@ -38,6 +40,7 @@ const manifest = "/v2/{name}/manifests/{reference}";
 const uploads = "/v2/{name}/blobs/uploads/";
 const upload = "/v2/{name}/blobs/uploads/{id}";
 const pieceHashes = "/v2/{name}/_sampan/pieces/{digest}";
+const delta = "/v2/{name}/_sampan/deltas/{digest}";
 
 export const routes: readonly Route[] = [
   { method: "GET", path: "/v2/", needs: "version", handle: getVersion },
@@ -58,6 +61,20 @@ export const routes: readonly Route[] = [
   { method: "GET", path: "/v2/{name}/tags/list", needs: "pull", handle: getTags },
   { method: "GET", path: "/v2/{name}/referrers/{digest}", needs: "pull", handle: getReferrers },
   { method: "GET", path: pieceHashes, needs: "pull", handle: getPieceHashes },
+  {
+    method: "GET",
+    path: "/v2/{name}/_sampan/bases/{digest}",
+    needs: "pull",
+    handle: getDeltaBases,
+  },
+  { method: "GET", path: delta, needs: "pull", handle: getDelta },
+  { method: "PUT", path: delta, needs: "push", handle: putDelta },
+  {
+    method: "POST",
+    path: "/v2/{name}/_sampan/probe/{digest}",
+    needs: "push",
+    handle: postLinkProbe,
+  },
   {
     method: "POST",
     path: "/v2/{name}/_sampan/estargz/{digest}",

@@ -24,6 +24,8 @@ import {
   findByLazyTag,
   findRepository,
   getBlob,
+  getDelta,
+  getDeltaBases,
   getPieceHashes,
   getReferrers,
   getTags,
@@ -248,7 +250,12 @@ async function isStored(
 }
 
 function isAboutBlob({ handle }: RepositoryRoute): boolean {
-  return handle === getBlob || handle === getPieceHashes;
+  return (
+    handle === getBlob ||
+    handle === getPieceHashes ||
+    handle === getDeltaBases ||
+    handle === getDelta
+  );
 }
 
 async function exists({ store }: DistributionContext, name: RepositoryName): Promise<boolean> {

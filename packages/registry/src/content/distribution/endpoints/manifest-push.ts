@@ -236,6 +236,7 @@ async function push(
     }
     context.pieceHashing.prepare(manifest.value);
     const { subject } = result.value;
+    context.deltas?.notePush(record.repository, record.digest);
     return pushedReply(call, record, { subject, named: target.digest === null ? [] : target.tags });
   }
   const { error } = result;

@@ -27,7 +27,12 @@ export function createLocalRepositories(
   return (name, actor) => {
     const http = createLocalTransport(distributionFor(context, actor), memoryBudget(env));
     const remote = createRemote(env, { credentials: null, http }, clientOptions);
-    return reportingDamage(context, remote.repository(name));
+    const repository = remote.repository(name);
+    const deltas = context.deltas && repository.deltas;
+    return reportingDamage(context, {
+      ...repository,
+      deltas: deltas && { ...deltas, isOffered: () => true },
+    });
   };
 }
 
@@ -67,6 +72,8 @@ function distributionFor(context: DistributionContext, actor: string): Distribut
     pool: context.pool,
     hashes: context.hashes,
     pieceHashing: context.pieceHashing,
+    deltas: context.deltas,
+    deltaUploads: context.deltaUploads,
     damage: context.damage,
     intake: context.intake,
     sessions: context.sessions,

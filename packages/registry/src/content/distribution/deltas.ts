@@ -1,0 +1,38 @@
+// What /v2/ and the proxy cache need of deltas. The delivery area implements it (ADR 0077).
+
+import type { Scratch } from "@sampan/delta";
+import type { Reader } from "@sampan/kv/txn";
+import type { DeltaBase, Digest, RepositoryName } from "@sampan/oci/model";
+import type { BlobOf, FoundBlob } from "../blobs/blob-links.ts";
+import type { ManifestStat } from "../manifests/manifests.ts";
+
+/** Two blobs that the repository has. */
+export interface BlobPair {
+  readonly repository: RepositoryName;
+  readonly base: FoundBlob & { readonly digest: Digest };
+  readonly target: FoundBlob & { readonly digest: Digest };
+}
+
+export interface Rebuild {
+  readonly base: FoundBlob;
+  /** It is not trusted. An error that it throws is passed on. */
+  readonly delta: AsyncIterable<Uint8Array>;
+  readonly digest: Digest;
+  readonly size: number;
+  readonly signal?: AbortSignal;
+}
+
+export interface Deltas {
+  /** Ranks the layers that the blob has probably replaced, among the manifests that pass `isShown`. */
+  findBases(
+    reader: Reader,
+    blob: BlobOf,
+    isShown: (manifest: ManifestStat) => Promise<boolean>,
+  ): Promise<DeltaBase[]>;
+  /** Returns the cached delta, which the caller must not dispose of, or null if it would save little. */
+  get(pair: BlobPair, waitMs: number): Promise<Scratch | "pending" | null>;
+  /** Returns the verified blob, or null if the delta is wrong or the registry is too busy. */
+  rebuild(request: Rebuild): Promise<Scratch | null>;
+  /** Makes the deltas of a new image in advance, if a client has asked for bases in its repository. */
+  notePush(repository: RepositoryName, manifest: Digest): void;
+}

@@ -1,0 +1,86 @@
+// The reads of the delta extension (@sampan/oci, model/deltas.ts), and its announcement.
+
+import type { Reader } from "@sampan/kv/txn";
+import {
+  deltaFormat,
+  deltasHeader,
+  deltaWaitMsMax,
+  parseDigest,
+  probeHeader,
+  tagVersionHeader,
+} from "@sampan/oci/model";
+import { withSnapshot } from "../../../base/index.ts";
+import { findBlob } from "../../blobs/blob-links.ts";
+import type { ManifestStat } from "../../manifests/manifests.ts";
+import type { DistributionContext } from "../context.ts";
+import type { BlobPair } from "../deltas.ts";
+import { contentReply, emptyReply, failureReply, jsonReply, type Reply } from "../reply.ts";
+import { type Call, type DistributionRequest, queryOf } from "../request.ts";
+
+const uncached = ["Cache-Control", "no-store"];
+
+/** Adds the announcement to a response for one of Sampan's own clients. Hot path. */
+export function offeringDeltas({ headers }: DistributionRequest, reply: Reply): Reply {
+  if (headers[tagVersionHeader] === undefined && !headers["user-agent"]?.startsWith("sampan/"))
+    return reply;
+  return { ...reply, headers: [...reply.headers, deltasHeader, deltaFormat] };
+}
+
+export async function getDeltaBases(context: DistributionContext, call: Call): Promise<Reply> {
+  const { deltas, purges, pullPolicy } = context;
+  const { repository } = call;
+  if (deltas === undefined) return noDelta("this registry makes no deltas");
+  // A probe counts no violation of a pull policy.
+  const headers = { ...call.request.headers, [probeHeader]: "1" };
+  const probe = { ...call, request: { ...call.request, method: "HEAD", headers } };
+  return await withSnapshot(context.store, async (reader) => {
+    const blob = await findIntactBlob(reader, call, call.argument);
+    if (blob === null) return failureReply("blob-unknown");
+    // The digest of a layer is enough to pull it, so a denied image must not reveal any.
+    const isShown = async (manifest: ManifestStat): Promise<boolean> =>
+      !(await purges?.hides(reader, repository, manifest)) &&
+      (await pullPolicy.check(reader, probe, manifest)) === null;
+    const bases = await deltas.findBases(reader, { repository, digest: blob.digest }, isShown);
+    return jsonReply(200, JSON.stringify({ size: blob.bytes, bases }), uncached);
+  });
+}
+
+export async function getDelta({ deltas, store }: DistributionContext, call: Call): Promise<Reply> {
+  if (deltas === undefined) return noDelta("this registry makes no deltas");
+  const query = queryOf(call.request);
+  const findPair = (): Promise<BlobPair | null> =>
+    withSnapshot(store, async (reader) => {
+      const [target, base] = await Promise.all([
+        findIntactBlob(reader, call, call.argument),
+        findIntactBlob(reader, call, query.get("base")),
+      ]);
+      return target && base && { repository: call.repository, base, target };
+    });
+  const pair = await findPair();
+  if (pair === null) return failureReply("blob-unknown");
+  const waitMs = Math.min(Math.max(Number(query.get("wait")) || 0, 0), deltaWaitMsMax);
+  const delta = await deltas.get(pair, waitMs);
+  if (delta === "pending") return emptyReply(202, uncached);
+  if (delta === null) return noDelta("the registry has no useful delta between these blobs");
+  // A blob may have been purged during the wait.
+  if ((await findPair()) === null) return failureReply("blob-unknown");
+  const bytes = delta.size;
+  const body = { type: "stream", bytes, open: async () => delta.read() } as const;
+  return contentReply(200, { type: "application/octet-stream", bytes, body }, uncached);
+}
+
+/** Returns null if the text is no digest, or the repository has no intact blob with it. */
+export async function findIntactBlob(
+  reader: Reader,
+  { repository }: Call,
+  text: string | null,
+): Promise<BlobPair["base"] | null> {
+  const digest = parseDigest(text ?? "");
+  if (!digest.ok) return null;
+  const blob = await findBlob(reader, repository, digest.value);
+  return blob === null || blob.isDamaged === true ? null : { ...blob, digest: digest.value };
+}
+
+export function noDelta(message: string): Reply {
+  return failureReply("blob-unknown", { message });
+}
