@@ -2,3 +2,4 @@
 
 export * from "./choice.core.ts";
 export { LinkMeter } from "./link-meter.ts";
+export { resemblance, sampleBytes } from "./resemblance.ts";

@@ -317,7 +317,7 @@ function createContentServices(
   const pullDeps = { store, blobs, auth, checks: security.checks };
   const proxyCache = createProxyCacheFeature(
     env,
-    { ...pullDeps, lookups: upstreams.lookups },
+    { ...pullDeps, deltas, lookups: upstreams.lookups },
     options,
   );
   const services = createDistributionServices(

@@ -68,7 +68,7 @@ export async function copy(
   const dstCertDir = await checkCertDir("--dst-cert-dir", options.dstCertDir);
   const logins = await findLogins(terminal, { source, target }, options);
   const { createNodeEnv } = await import("@sampan/env/node");
-  const { copyArtifact } = await import("@sampan/oci/remote");
+  const { copyArtifact, DeltaLink } = await import("@sampan/oci/remote");
   const env = createNodeEnv({ service: "cli", log: { level: "error", format: "pretty" } });
   const signal = terminal.stopSignal(null);
   const progress = openProgress(env, terminal, options);
@@ -118,6 +118,7 @@ export async function copy(
       },
       {
         ...destination,
+        link: new DeltaLink(env.clock),
         reference: targetReference(source, target),
         beforeManifests: signing?.start.bind(signing),
       },
@@ -253,6 +254,7 @@ function show(terminal: Terminal, done: Done, options: CopyOptions): void {
     ...(signatures?.copied ? [["signed", `signatures: ${signatures.copied} copied`]] : []),
     ["blobs", `${copied} copied, ${mounted} mounted, ${present} already there`],
     ["bytes", `${formatBytes(report.bytes)} in ${seconds.toFixed(1)} s${rate}`],
+    ...(report.savedBytes ? [["deltas", `saved ${formatBytes(report.savedBytes)}`]] : []),
   ];
   const lines = facts.map(([name, value]) => `  ${name?.padEnd(10)}${value}`);
   terminal.out(`${[`copied ${source.text} to ${target.text}`, ...lines].join("\n")}\n`);

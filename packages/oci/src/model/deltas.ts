@@ -17,7 +17,8 @@ export const deltaFormat = "1";
 export const deltaBasesMax = 8;
 /** A request waits no longer than this, so that no proxy takes it for a stalled one. */
 export const deltaWaitMsMax = 20_000;
-export const linkProbeBytes = 1024 * 1024;
+/** A little more than a link meter needs for its first estimate. */
+export const linkProbeBytes = 1088 * 1024;
 
 export interface DeltaBase {
   readonly digest: Digest;

@@ -1,6 +1,7 @@
 // A client for any OCI registry. From the bottom up: connections/ has TLS and proxies for
 // http-client.ts, requests/ adds authentication and retries, distribution/ has the endpoints of the
-// specification for remote.ts, and copy/ moves artifacts between two registries.
+// specification for remote.ts, and copy/ moves artifacts between two registries. deltas/ sends only
+// what has changed in a layer, if the other end is a Sampan.
 
 export { readHostDirectory, standardCertsDirs } from "./connections/certs-directory.ts";
 export { openConnection } from "./connections/open-connection.ts";
@@ -25,7 +26,9 @@ export {
   platformsOf,
 } from "./copy/platform.ts";
 export type { RemoteBlob } from "./distribution/blobs.ts";
-export type { DeltaPair, RemoteDelta, RemoteDeltas } from "./distribution/deltas.ts";
+export type { DeltaPair, RemoteDelta, RemoteDeltas } from "./deltas/requests.ts";
+export { DeltaLink } from "./deltas/link.ts";
+export { chooseDelta, type DeltaRoute, openDelta, orWholeBlob } from "./deltas/receiving.ts";
 export { validNames } from "./distribution/lists.ts";
 export { BoundedList } from "./distribution/lists-limit.ts";
 export type { ManifestContent, RemoteManifest } from "./distribution/manifests.ts";

@@ -1,5 +1,6 @@
 // The verbs of `sampan replication` that start, list and stop executions, and print their logs.
 
+import { formatBytes } from "@sampan/env/parse";
 import type { ApiReplicationExecution, ApiReplicationTask } from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
 import { rejectUnused } from "../../input.ts";
@@ -27,6 +28,7 @@ function progressText(execution: Execution): string {
   const parts = [`${succeed} of ${total} ${total === 1 ? "task" : "tasks"} done`];
   if (failed > 0) parts.push(`${failed} failed`);
   if (stopped > 0) parts.push(`${stopped} stopped`);
+  if (execution.saved_by_deltas) parts.push(`${formatBytes(execution.saved_by_deltas)} saved by deltas`);
   return parts.join(", ");
 }
 

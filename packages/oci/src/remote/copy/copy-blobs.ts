@@ -1,14 +1,16 @@
 // Transfers the blobs of a copy. A blob that the target has is skipped, one that another of its
-// repositories has is mounted, and any other is streamed from the source.
+// repositories has is mounted, and any other is streamed from the source, as a delta if that is quicker.
 
 import { setMaxListeners } from "node:events";
 import type { Result } from "@sampan/env";
 import { err, IoError, ok, withAnySignal } from "@sampan/env";
 import { forEachConcurrently } from "@sampan/env/async";
 import type { Descriptor } from "../../model/index.ts";
+import { orWholeBlob } from "../deltas/receiving.ts";
 import { isDigestMismatch, isResumable } from "../distribution/push.ts";
 import type { BlobSource } from "../distribution/uploads.ts";
 import type { RemoteFailure } from "../requests/failure.ts";
+import { copyDelta } from "./copy-delta.ts";
 import type { CopyPlan, CopySource } from "./copy-plan.ts";
 import type { CopyTarget } from "./copy-target.ts";
 
@@ -30,8 +32,13 @@ export interface Copying {
   readonly plan: Pick<CopyPlan, "localBlobs">;
 }
 
-/** The number of blobs by outcome, and the total size of those that were copied. */
-export type BlobTally = Record<BlobOutcome | "bytes", number>;
+/** The number of blobs by outcome, the total size of those that were copied, and what deltas saved of it. */
+export type BlobTally = Record<BlobOutcome | "bytes" | "savedBytes", number>;
+
+interface CopiedBlob {
+  readonly outcome: BlobOutcome;
+  readonly savedBytes?: number;
+}
 
 /** A larger blob is hashed only by the target, which must verify every upload anyway. */
 const verifiedBytesMax = 4 * 1024 * 1024;
@@ -57,7 +64,7 @@ async function copyUntilFailure(
   const queue = blobs.toSorted((a, b) => b.size - a.size);
   // Each blob in flight has a request to both registries, and each request adds listeners.
   setMaxListeners(copying.target.blobsAtOnce * listenersPerBlob, either);
-  const tally = { copied: 0, mounted: 0, present: 0, bytes: 0 };
+  const tally = { copied: 0, mounted: 0, present: 0, bytes: 0, savedBytes: 0 };
   let failure: RemoteFailure | null = null;
   await forEachConcurrently(queue, copying.target.blobsAtOnce, async (blob) => {
     if (failed.signal.aborted) return;
@@ -68,9 +75,11 @@ async function copyUntilFailure(
         failed.abort();
         return;
       }
-      tally[copied.value] += 1;
-      if (copied.value === "copied") tally.bytes += blob.size;
-      copying.observer.finished(blob, copied.value);
+      const { outcome, savedBytes = 0 } = copied.value;
+      tally[outcome] += 1;
+      tally.savedBytes += savedBytes;
+      if (outcome === "copied") tally.bytes += blob.size;
+      copying.observer.finished(blob, outcome);
     } catch (error) {
       // Only the first error matters; the others are caused by the abort.
       if (failed.signal.aborted) return;
@@ -85,12 +94,12 @@ async function copyBlob(
   copying: Copying,
   blob: Descriptor,
   signal: AbortSignal,
-): Promise<Result<BlobOutcome, RemoteFailure>> {
+): Promise<Result<CopiedBlob, RemoteFailure>> {
   const { target } = copying;
-  if (await isPresent(target, blob, signal)) return ok("present");
+  if (await isPresent(target, blob, signal)) return ok({ outcome: "present" });
   if (target.mounts === undefined) return await pushBlob(copying, blob, signal);
   return await target.mounts.exclusively(blob.digest, signal, async (waited) => {
-    if (waited && (await isPresent(target, blob, signal))) return ok("present");
+    if (waited && (await isPresent(target, blob, signal))) return ok({ outcome: "present" });
     return await pushBlob(copying, blob, signal);
   });
 }
@@ -115,18 +124,30 @@ async function pushBlob(
   copying: Copying,
   blob: Descriptor,
   signal: AbortSignal,
-): Promise<Result<BlobOutcome, RemoteFailure>> {
-  const { repository, mountFrom, mounts, chunkBytes, sessions } = copying.target;
+): Promise<Result<CopiedBlob, RemoteFailure>> {
+  const { repository, mountFrom, mounts, chunkBytes, sessions, link } = copying.target;
   const isLocal = copying.plan.localBlobs?.has(blob.digest) === true;
-  const pushed = await repository.pushBlob(blob.digest, blobSource(copying, blob, signal), {
-    mountFrom: (isLocal ? null : mountFrom) ?? mounts?.find(blob.digest) ?? undefined,
+  const holder = (isLocal ? null : mountFrom) ?? mounts?.find(blob.digest) ?? undefined;
+  if (link !== undefined && !isLocal && holder === undefined) {
+    const deltaBytes = await orWholeBlob(copyDelta(copying, blob, signal), signal);
+    if (deltaBytes !== null && (await isPresent(copying.target, blob, signal))) {
+      copying.observer.moved(blob, blob.size);
+      return ok({ outcome: "copied", savedBytes: blob.size - deltaBytes });
+    }
+  }
+  // The time includes the target's response, because until then the bytes may be in socket buffers.
+  using timing = link?.time(blob.size);
+  const { bytes, read } = blobSource(copying, blob, signal);
+  const timed: BlobSource["read"] = (start, end) => timing?.count(read(start, end)) ?? read(start, end);
+  const pushed = await repository.pushBlob(blob.digest, { bytes, read: timed }, {
+    mountFrom: holder,
     chunkBytes,
     sessions,
     signal,
   });
   if (pushed.ok) {
     mounts?.add(blob.digest);
-    return ok(pushed.value === "mounted" ? "mounted" : "copied");
+    return ok({ outcome: pushed.value === "mounted" ? "mounted" : "copied" });
   }
   if (!isDigestMismatch(pushed.error)) return pushed;
   const what = `digest mismatch: the content from the source is not ${blob.digest}`;

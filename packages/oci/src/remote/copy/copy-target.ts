@@ -2,6 +2,7 @@
 
 import type { RateLimiter } from "@sampan/env/async";
 import type { Reference, RepositoryName } from "../../model/index.ts";
+import type { DeltaLink } from "../deltas/link.ts";
 import type { UploadSessionStore } from "../distribution/push.ts";
 import type { RemoteRepository } from "../remote.ts";
 import type { CopyPlan } from "./copy-plan.ts";
@@ -33,6 +34,8 @@ export interface CopyTarget {
    */
   readonly mounts?: MountCandidates;
   readonly limiter?: Pick<RateLimiter, "throttle">;
+  /** Measures the link between the registries. Without it, no blob travels as a delta. */
+  readonly link?: DeltaLink;
   /** Uploads larger blobs in requests of this size. By default a blob is one stream. */
   readonly chunkBytes?: number;
   /** Lets a later copy, also in another process, resume the upload of a large blob. */

@@ -24,6 +24,8 @@ export interface CopyReport {
   readonly blobs: Readonly<Record<BlobOutcome, number>>;
   /** The total size of the blobs that were copied. */
   readonly bytes: number;
+  /** How much of `bytes` did not travel, because of deltas. Absent if none was used. */
+  readonly savedBytes?: number;
 }
 
 /**
@@ -79,7 +81,7 @@ async function writePlan(
   if (!put.ok) return failedAt("target", put.error);
   const restored = await restoreLost(copying, put.value.expected);
   if (!restored.ok) return failedAt("target", restored.error);
-  const { bytes, ...blobs } = tally.value;
+  const { bytes, savedBytes, ...blobs } = tally.value;
   const manifests = new Set([...missing, ...restored.value.manifests]).size;
   const outcome = manifests === 0 ? "present" : "copied";
   return ok({
@@ -88,6 +90,7 @@ async function writePlan(
     manifests,
     blobs,
     bytes: bytes + restored.value.bytes,
+    ...(savedBytes > 0 && { savedBytes }),
   });
 }
 

@@ -10,7 +10,7 @@ import type { HeldBlob, PieceStore } from "../../pieces/piece-store.ts";
 import { contentOf, type LoadCodec, storeWhole } from "../../pieces/whole-blobs.ts";
 import { readSwarm } from "../files/segment-reads.ts";
 import type { Swarms } from "../swarms/swarms.ts";
-import { resemblance, sampleBytes } from "./resemblance.ts";
+import { resemblance, sampleBytes } from "@sampan/delta/choice";
 
 export interface DeltaMakerDeps {
   readonly loadCodec: LoadCodec;

@@ -6,6 +6,7 @@ import { type ReactNode, useState } from "react";
 import { send } from "../../api/client.ts";
 import { ConfirmDialog } from "../../components/dialogs.tsx";
 import type { ListState } from "../../components/list-state.ts";
+import { useFormats } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { useText } from "./messages.ts";
 
@@ -15,7 +16,8 @@ interface ExecutionProps {
 
 export function ExecutionProgress({ execution }: ExecutionProps): ReactNode {
   const t = useText();
-  const { total, succeed, failed, stopped, status } = execution;
+  const { bytes } = useFormats();
+  const { total, succeed, failed, stopped, status, saved_by_deltas: saved = 0 } = execution;
   if (total === 0)
     return (
       <Text size="xs" c="dimmed">
@@ -26,6 +28,7 @@ export function ExecutionProgress({ execution }: ExecutionProps): ReactNode {
     t("tasksDone", { done: succeed, count: total }),
     failed > 0 && t("tasksFailed", { count: failed }),
     stopped > 0 && t("tasksStopped", { count: stopped }),
+    saved > 0 && t("savedByDeltas", { size: bytes(saved) }),
   ];
   return (
     <Stack gap={4} miw={110}>

@@ -143,6 +143,7 @@ export const { useText, text } = defineMessages(
     tasksDone_one: "{{done}} of {{count}} task done",
     tasksDone_other: "{{done}} of {{count}} tasks done",
     tasksFailed: "{{count}} failed",
+    savedByDeltas: "{{size}} saved by deltas",
     tasksStopped: "{{count}} stopped",
     tasks: "Tasks",
     undoAtDestination:
@@ -286,6 +287,7 @@ export const { useText, text } = defineMessages(
     noTasks: "没有任务",
     tasksDone: "已完成 {{done}}/{{count}} 个任务",
     tasksFailed: "{{count}} 个失败",
+    savedByDeltas: "增量传输节省 {{size}}",
     tasksStopped: "{{count}} 个已停止",
     tasks: "任务",
     undoAtDestination: "推送只会更改目标仓库。如果目标是 Sampan，可在其回收站中撤销删除。",

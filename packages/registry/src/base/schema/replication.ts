@@ -180,6 +180,8 @@ export const replicationExecutionSchema = {
     /** Includes pending tasks. */
     in_progress: integer,
     stopped: integer,
+    /** The bytes that did not travel because of deltas. It is omitted if there are none. */
+    saved_by_deltas: integer,
   },
 } as const;
 export type ApiReplicationExecution = XStatic<typeof replicationExecutionSchema>;

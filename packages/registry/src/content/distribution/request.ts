@@ -49,6 +49,15 @@ export interface Call {
   readonly identity: Identity;
 }
 
+/** Returns a changed copy. A spread would lose the fields that the HTTP edge computes on demand. */
+export function requestWith(
+  request: DistributionRequest,
+  changes: Partial<DistributionRequest>,
+): DistributionRequest {
+  const { method, path, query, headers, origin, clientAddress, noteUser, body } = request;
+  return { method, path, query, headers, origin, clientAddress, noteUser, body, ...changes };
+}
+
 /** Returns the query parameters. Handlers ignore unknown ones. */
 export function queryOf(request: DistributionRequest): URLSearchParams {
   return new URLSearchParams(request.query);

@@ -2,13 +2,12 @@
 
 import { open } from "node:fs/promises";
 import type { Content, DeltaCodec, DeltaResult } from "@sampan/delta";
-import { deltaBytesMax } from "@sampan/delta/choice";
+import { deltaBytesMax, resemblance, sampleBytes } from "@sampan/delta/choice";
 import { type Env, err, IoError } from "@sampan/env";
 import { Semaphore } from "@sampan/env/async";
 import { memoryBudget } from "@sampan/env/memory";
 import { type BlobStore, streamBlobBody } from "../../base/index.ts";
 import type { BlobPair, FoundBlob, Rebuild } from "../../content/index.ts";
-import { looksRelated, sampleBytes } from "./likeness.ts";
 
 export interface Coder {
   /** Compares the starts of the blobs, to predict whether their delta is worth waiting for. */
@@ -22,6 +21,7 @@ export const threadsMax = 2;
 const threadBytes = 150 * 1024 * 1024;
 /** The rest of the budget is left to transfers. */
 const budgetShareMax = 0.75;
+const resemblanceMin = 0.1;
 
 export function createCoder(
   env: Env,
@@ -63,10 +63,10 @@ export function createCoder(
 
   return {
     looksRelated: async ({ base, target }) =>
-      looksRelated(
-        await sampleOf(base, sampleBytes.base),
-        await sampleOf(target, sampleBytes.target),
-      ),
+      resemblance(
+        await sampleOf(base, 2 * sampleBytes),
+        await sampleOf(target, sampleBytes),
+      ) >= resemblanceMin,
     make: (pair) =>
       inTurn(making, async (held) => {
         const base = await contentOf(held, pair.base);

@@ -5,7 +5,7 @@ import type { Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import type { RemoteFailure, RemoteRepository } from "@sampan/oci/remote";
 import { type BlobStore, type Project, projectSetting } from "../../base/index.ts";
-import type { QuotaExcess } from "../../content/index.ts";
+import type { Deltas, QuotaExcess } from "../../content/index.ts";
 
 export interface CachedRepository {
   readonly project: Project;
@@ -58,6 +58,8 @@ export function storageThrew(error: unknown): Fetched<never> {
 export interface CacheDeps {
   readonly store: Store;
   readonly blobs: BlobStore;
+  /** If absent, every blob is downloaded whole. */
+  readonly deltas?: Deltas | undefined;
   readonly tasks: Tasks;
 }
 

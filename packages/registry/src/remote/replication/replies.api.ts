@@ -111,6 +111,7 @@ export function apiExecution(execution: ReplicationExecution): ApiReplicationExe
     succeed,
     in_progress: execution.inProgress,
     stopped,
+    ...(execution.savedBytes && { saved_by_deltas: execution.savedBytes }),
   };
 }
 

@@ -8,7 +8,7 @@ import { type Digest, deltaWaitMsMax, linkProbeBytes, parseDigest } from "@sampa
 import { withSnapshot } from "../../../base/index.ts";
 import type { DistributionContext } from "../context.ts";
 import { bareReply, emptyReply, failureReply, type Reply } from "../reply.ts";
-import { type Call, queryOf, type RequestBody } from "../request.ts";
+import { type Call, queryOf, type RequestBody, requestWith } from "../request.ts";
 import { findIntactBlob, noDelta } from "./deltas.ts";
 import { postUpload } from "./uploads.ts";
 
@@ -76,7 +76,7 @@ function storeRebuilt(
       for await (const chunk of blob.read()) await take(chunk);
     },
   };
-  const request = { ...call.request, query: `digest=${digest}`, body };
+  const request = requestWith(call.request, { query: `digest=${digest}`, body });
   return postUpload(context, { ...call, request });
 }
 

@@ -15,7 +15,7 @@ import type { ManifestStat } from "../../manifests/manifests.ts";
 import type { DistributionContext } from "../context.ts";
 import type { BlobPair } from "../deltas.ts";
 import { contentReply, emptyReply, failureReply, jsonReply, type Reply } from "../reply.ts";
-import { type Call, type DistributionRequest, queryOf } from "../request.ts";
+import { type Call, type DistributionRequest, queryOf, requestWith } from "../request.ts";
 
 const uncached = ["Cache-Control", "no-store"];
 
@@ -32,7 +32,7 @@ export async function getDeltaBases(context: DistributionContext, call: Call): P
   if (deltas === undefined) return noDelta("this registry makes no deltas");
   // A probe counts no violation of a pull policy.
   const headers = { ...call.request.headers, [probeHeader]: "1" };
-  const probe = { ...call, request: { ...call.request, method: "HEAD", headers } };
+  const probe = { ...call, request: requestWith(call.request, { method: "HEAD", headers }) };
   return await withSnapshot(context.store, async (reader) => {
     const blob = await findIntactBlob(reader, call, call.argument);
     if (blob === null) return failureReply("blob-unknown");

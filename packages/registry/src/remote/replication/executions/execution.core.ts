@@ -20,6 +20,8 @@ export interface ReplicationExecution {
   readonly succeed: number;
   readonly failed: number;
   readonly stopped: number;
+  /** The sum over the tasks that have ended. */
+  readonly savedBytes?: number;
   /** A stop was requested. The status changes when the transfers have ended. */
   readonly isStopping: boolean;
   /** Wall clock, milliseconds since the epoch. */
@@ -42,6 +44,8 @@ export interface ReplicationTask {
   readonly items: number;
   /** The first `referencesShownMax` of them. */
   readonly references: readonly string[];
+  /** The bytes that did not travel because of deltas. Absent if none was used. */
+  readonly savedBytes?: number;
   readonly status: ReplicationStatus;
   /** The cause of a failure, or empty. */
   readonly statusText: string;
@@ -70,6 +74,7 @@ export function countEnded(
     succeed: execution.succeed + one("Succeed"),
     failed: execution.failed + one("Failed"),
     stopped: execution.stopped + one("Stopped"),
+    ...(task.savedBytes && { savedBytes: (execution.savedBytes ?? 0) + task.savedBytes }),
     statusText: task.status === "Failed" ? task.statusText : execution.statusText,
   };
 }

@@ -22,7 +22,7 @@ export interface PolicyContext extends ReplicationDeps {
   readonly lease: PolicyLease;
   readonly retries: Retries;
   readonly transfers: Transfers;
-  readonly counters: { readonly references: Counter; readonly bytes: Counter };
+  readonly counters: Readonly<Record<"references" | "bytes" | "savedBytes", Counter>>;
 }
 
 export type ItemResult = Result<Transferred, FailureClass>;
@@ -68,6 +68,8 @@ export async function runItem(
   const outcome = result.ok ? "success" : "failure";
   counters.references.add(1, { policy: policy.name, outcome });
   if (result.ok) counters.bytes.add(result.value.bytes, { policy: policy.name });
+  if (result.ok && result.value.savedBytes)
+    counters.savedBytes.add(result.value.savedBytes, { policy: policy.name });
   return result;
 }
 
@@ -142,6 +144,10 @@ export class TaskRun {
 
   record(item: Item, result: ItemResult): void {
     this.#left -= 1;
+    if (result.ok && result.value.savedBytes) {
+      const savedBytes = (this.#task.savedBytes ?? 0) + result.value.savedBytes;
+      this.#task = { ...this.#task, savedBytes };
+    }
     if (result.ok) this.log("info", `${nameOf(item)}: ${result.value.summary}`);
     else this.fail(`${nameOf(item)}: ${result.error.message}`);
     if (this.#left === 0) this.end();

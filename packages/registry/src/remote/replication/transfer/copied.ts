@@ -2,7 +2,7 @@
 
 import type { CopyReport } from "@sampan/oci/remote";
 
-export type Copied = Pick<CopyReport, "outcome" | "digest" | "blobs" | "bytes">;
+export type Copied = Pick<CopyReport, "outcome" | "digest" | "blobs" | "bytes" | "savedBytes">;
 
 export const nothingCopied = {
   outcome: "kept",
@@ -10,11 +10,13 @@ export const nothingCopied = {
   bytes: 0,
 } as const;
 
-export function summaryOf({ outcome, digest, blobs, bytes }: Copied, overrides: boolean): string {
+export function summaryOf(copied: Copied, overrides: boolean): string {
+  const { outcome, digest, blobs, bytes, savedBytes } = copied;
+  const saved = savedBytes === undefined ? "" : `, of which deltas saved ${savedBytes}`;
   switch (outcome) {
     case "copied":
       return (
-        `copied ${digest} (${bytes} bytes; ` +
+        `copied ${digest} (${bytes} bytes${saved}; ` +
         `blobs: ${blobs.copied} sent, ${blobs.mounted} mounted, ${blobs.present} present)`
       );
     case "present":

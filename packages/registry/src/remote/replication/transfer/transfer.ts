@@ -6,7 +6,7 @@ import { RateLimiter, Semaphore } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Store } from "@sampan/kv/txn";
 import { type Digest, formatReference, type RepositoryName, type Tag } from "@sampan/oci/model";
-import { copyArtifact, createMountCache, type RemoteRepository } from "@sampan/oci/remote";
+import { copyArtifact, createMountCache, type DeltaLink, type RemoteRepository } from "@sampan/oci/remote";
 import { withSnapshot } from "../../../base/index.ts";
 import {
   baseTagOf,
@@ -66,6 +66,8 @@ export interface Transferred {
   /** The digest that the reference had at the source, or null if nothing was copied. */
   readonly digest: Digest | null;
   readonly bytes: number;
+  /** How much of `bytes` did not travel, because of deltas. */
+  readonly savedBytes?: number;
 }
 
 interface TransferDeps {
@@ -73,6 +75,7 @@ interface TransferDeps {
   readonly sides: Sides;
   readonly lease: PolicyLease;
   readonly rules: RuleSync;
+  readonly link: DeltaLink;
   /** The IDs of the remote registries that were last seen to store push times. */
   readonly storingPushTimes: Set<number>;
 }
@@ -231,7 +234,7 @@ export class Transfers {
       ? this.#push(item, transfer)
       : this.#pull(item, transfer));
     if (copied.ok) {
-      const { digest, bytes } = copied.value;
+      const { digest, bytes, savedBytes = 0 } = copied.value;
       const { choice } = transfer;
       if (choice?.type === "skipped") return done(`skipped: ${choice.note}`);
       if (choice && copied.value.outcome !== "kept")
@@ -239,7 +242,7 @@ export class Transfers {
       const note = choice?.note && copied.value.outcome !== "kept" ? `; ${choice.note}` : "";
       const warning = prepared.value && `; warning: ${prepared.value}`;
       const summary = summaryOf(copied.value, sides.policy.override) + note + warning;
-      return ok({ summary, digest: choice?.digest ?? digest, bytes });
+      return ok({ summary, digest: choice?.digest ?? digest, bytes, savedBytes });
     }
     const { code, side } = copied.error;
     if (code === "not-found" && side === "source") {
@@ -353,6 +356,7 @@ export class Transfers {
     return {
       mountFrom: null,
       blobsAtOnce,
+      link: this.#deps.link,
       mounts: this.#mounts.forRepository(destination),
       sessions: uploadSessions(this.#deps, remote, destination),
       ...(this.#limiter === null ? {} : { limiter: this.#limiter }),

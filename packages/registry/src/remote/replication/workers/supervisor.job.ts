@@ -1,6 +1,8 @@
 // Finds the policies that have work, takes their leases and runs their workers. Every process runs
 // this loop. While no policy has work, it reads one empty range per poll and writes nothing.
 
+import { BoundedCache } from "@sampan/env/cache";
+import { DeltaLink } from "@sampan/oci/remote";
 import { AssertionError, type Env, errorMessage, withAnySignal } from "@sampan/env";
 import { Wakeup } from "@sampan/env/async";
 import {
@@ -27,6 +29,8 @@ import { PolicyWorker } from "./worker.job.ts";
 
 /** The process that queues work is woken at once, so this poll is for retries and takeovers. */
 const pollMs = 2_000;
+/** Beyond this many measured links the least recently used is forgotten. */
+const linksMax = 1_000;
 
 type SupervisorDeps = ReplicationDeps & { readonly rules: RuleSync };
 
@@ -37,6 +41,8 @@ export class Supervisor {
   readonly #counters: PolicyContext["counters"];
   readonly #workers = new Map<number, { readonly wakeup: Wakeup; readonly ended: Promise<void> }>();
   readonly #storingPushTimes = new Set<number>();
+  /** They outlive the workers, so that each run starts with a measured link. */
+  readonly #links = new BoundedCache<string, DeltaLink>({ max: linksMax });
   /** The leases of other processes, by policy. */
   readonly #watch: LeaseWatch;
   readonly loop = loop({
@@ -61,6 +67,10 @@ export class Supervisor {
       }),
       bytes: env.metrics.counter("sampan_replication_bytes_total", {
         help: "Bytes of the blobs that this process has replicated.",
+        labels: ["policy"],
+      }),
+      savedBytes: env.metrics.counter("sampan_replication_delta_saved_bytes_total", {
+        help: "Bytes of replicated blobs that did not travel, because they were rebuilt from deltas.",
         labels: ["policy"],
       }),
     };
@@ -154,11 +164,17 @@ export class Supervisor {
       lease.error = error;
       lease.write(() => {}).catch(() => {});
     });
+    const { direction, registryId, speed } = policy;
+    const linkKey = `${direction} ${registryId} ${speed}`;
+    const limitBytesPerMs = speed > 0 ? (speed * 1024) / 1000 : undefined;
+    const link = this.#links.get(linkKey) ?? new DeltaLink(env.clock, limitBytesPerMs);
+    this.#links.set(linkKey, link);
     const transfers = new Transfers(env, {
       store: this.#deps.store,
       rules: this.#deps.rules,
       sides,
       lease,
+      link,
       storingPushTimes: this.#storingPushTimes,
     });
     return { ...this.#deps, env, sides, lease, retries, transfers, counters: this.#counters };

@@ -1,4 +1,4 @@
-// Estimates from their first bytes whether two layers are versions of each other. Agents are waiting, so
+// Estimates from their first bytes whether two layers are versions of each other. Receivers are waiting, so
 // unrelated layers must be recognized long before a delta would be made. It takes some tens of milliseconds.
 
 import { constants, gunzipSync } from "node:zlib";

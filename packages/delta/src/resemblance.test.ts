@@ -1,9 +1,9 @@
 import { ok } from "node:assert/strict";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
-import { edited, randomText } from "@sampan/delta/testing";
 import { createSimulatedWorld } from "@sampan/env/simulated";
 import { resemblance } from "./resemblance.ts";
+import { edited, randomText } from "./testing/layers.ts";
 
 const { random } = createSimulatedWorld(3).env;
 const text = randomText(random, 400_000);

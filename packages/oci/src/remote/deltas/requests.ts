@@ -15,7 +15,7 @@ import {
 } from "../../model/index.ts";
 import type { HttpBody, HttpClient } from "../http-client.ts";
 import { type RepositoryEndpoint, repositoryScope, repositoryUrl } from "../requests/endpoint.ts";
-import { headBlob, type RemoteBlob } from "./blobs.ts";
+import { headBlob, type RemoteBlob } from "../distribution/blobs.ts";
 
 export interface DeltaPair {
   /** The blob that the delta rebuilds. */
