@@ -327,6 +327,11 @@ const suites = [
   { name: "sim-features", command: `${sim} features --seed 1`, ...seeds(1, 300) },
   { name: "sim-registry", command: `${sim} registry`, ...seeds(1, 500) },
   { name: "sim-replication", command: `${sim} replication --seed 1`, ...seeds(1, 300) },
+  {
+    name: "sim-replication-deltas",
+    command: `${sim} replication-deltas --seed 1`,
+    ...seeds(2, 60),
+  },
   { name: "sim-kv-node", command: `${sim} kv-node`, ...seeds(2, 60) },
   { name: "sim-kv", command: `${sim} kv`, ...seeds(2, 40) },
   { name: "sim-jobs", command: `${sim} jobs`, ...seeds(2, 40) },

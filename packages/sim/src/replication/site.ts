@@ -1,5 +1,6 @@
 // One site of the replication simulation: a registry on its own machine, with one policy for each peer.
 
+import type { DeltaCodec } from "@sampan/delta";
 import { type Env, IoError } from "@sampan/env";
 import type { SimulatedWorld } from "@sampan/env/simulated";
 import type { MemoryEngine } from "@sampan/kv/engine/memory";
@@ -39,6 +40,8 @@ export interface SiteParts {
   connect?(env: Env): Connect;
   /** Carries the requests to the endpoints that the store has. */
   network?(env: Env): HttpClient;
+  /** Without it, every blob travels whole. */
+  deltaCodec?(env: Env): DeltaCodec;
   /** Plants a fault between the registry and its store. */
   readonly alterStore?: ((store: Store) => Store) | undefined;
   problem(text: string): void;
@@ -168,7 +171,13 @@ export class Site {
       });
     }
     const { connect, network } = this.#parts;
-    const deps = { store, blobs: this.blobs, ...(connect && { connect: connect(env) }) };
+    const deltaCodec = this.#parts.deltaCodec?.(env);
+    const deps = {
+      store,
+      blobs: this.blobs,
+      deltaCodec,
+      ...(connect && { connect: connect(env) }),
+    };
     const connected = { ...env, ...(network && { network: network(env) }) };
     const registry = createRegistry(connected, deps, registryOptions);
     const life: Life = {

@@ -14,6 +14,7 @@ import { rebuild } from "./rebuild.ts";
 import { recovery } from "./recovery.ts";
 import { registry } from "./registry.ts";
 import { replication } from "./replication.ts";
+import { replicationDeltas } from "./replication-deltas.ts";
 import { swarmAccess } from "./swarm-access.ts";
 import { swarmClocks } from "./swarm-clocks.ts";
 import { swarmDeltas } from "./swarm-deltas.ts";
@@ -28,6 +29,7 @@ export const simulations: readonly Simulation[] = [
   quota,
   fullDisk,
   replication,
+  replicationDeltas,
   features,
   recovery,
   rebuild,

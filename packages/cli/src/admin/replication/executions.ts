@@ -28,7 +28,8 @@ function progressText(execution: Execution): string {
   const parts = [`${succeed} of ${total} ${total === 1 ? "task" : "tasks"} done`];
   if (failed > 0) parts.push(`${failed} failed`);
   if (stopped > 0) parts.push(`${stopped} stopped`);
-  if (execution.saved_by_deltas) parts.push(`${formatBytes(execution.saved_by_deltas)} saved by deltas`);
+  if (execution.saved_by_deltas)
+    parts.push(`${formatBytes(execution.saved_by_deltas)} saved by deltas`);
   return parts.join(", ");
 }
 

@@ -138,13 +138,18 @@ async function pushBlob(
   // The time includes the target's response, because until then the bytes may be in socket buffers.
   using timing = link?.time(blob.size);
   const { bytes, read } = blobSource(copying, blob, signal);
-  const timed: BlobSource["read"] = (start, end) => timing?.count(read(start, end)) ?? read(start, end);
-  const pushed = await repository.pushBlob(blob.digest, { bytes, read: timed }, {
-    mountFrom: holder,
-    chunkBytes,
-    sessions,
-    signal,
-  });
+  const timed: BlobSource["read"] = (start, end) =>
+    timing?.count(read(start, end)) ?? read(start, end);
+  const pushed = await repository.pushBlob(
+    blob.digest,
+    { bytes, read: timed },
+    {
+      mountFrom: holder,
+      chunkBytes,
+      sessions,
+      signal,
+    },
+  );
   if (pushed.ok) {
     mounts?.add(blob.digest);
     return ok({ outcome: pushed.value === "mounted" ? "mounted" : "copied" });

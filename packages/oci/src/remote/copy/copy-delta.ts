@@ -34,7 +34,11 @@ export async function copyDelta(
     signal,
     hasBase: async (digest) => (await target.repository.headBlob(digest, signal)).ok,
     probe: (timing) =>
-      to.probe(blob.digest, { bytes: linkProbeBytes, open: () => timing.count(readStart()) }, signal),
+      to.probe(
+        blob.digest,
+        { bytes: linkProbeBytes, open: () => timing.count(readStart()) },
+        signal,
+      ),
   };
   const pair = await chooseDelta(route, blob.digest, blob.size);
   const delta = pair?.size === blob.size ? await openDelta(route, pair) : null;

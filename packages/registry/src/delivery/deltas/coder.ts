@@ -63,10 +63,8 @@ export function createCoder(
 
   return {
     looksRelated: async ({ base, target }) =>
-      resemblance(
-        await sampleOf(base, 2 * sampleBytes),
-        await sampleOf(target, sampleBytes),
-      ) >= resemblanceMin,
+      resemblance(await sampleOf(base, 2 * sampleBytes), await sampleOf(target, sampleBytes)) >=
+      resemblanceMin,
     make: (pair) =>
       inTurn(making, async (held) => {
         const base = await contentOf(held, pair.base);

@@ -140,6 +140,16 @@ test("a cached delta is not served after its base is deleted", async (t) => {
   assert.equal(await fetchDelta(app, pairOf(v1, v2)), null);
 });
 
+test("a cached delta is not served after its image is purged", async (t) => {
+  const world = await openDeltaWorld(t);
+  const app = world.repository("library/app");
+  await push(app, "1", v1);
+  await push(app, "2", v2);
+  assert.notEqual(await fetchDelta(app, pairOf(v1, v2)), null);
+  await world.api("DELETE", "/projects/library/repositories/app/artifacts/2?permanent=true");
+  assert.equal(await fetchDelta(app, pairOf(v1, v2)), null);
+});
+
 test("an uploaded delta is stored only if it gives the digest and fits the quota", async (t) => {
   const world = await openDeltaWorld(t);
   const size = v1.layer.bytes.length;

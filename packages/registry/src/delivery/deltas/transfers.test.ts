@@ -155,7 +155,14 @@ async function openCache(t: TestContext) {
   const cache = near.repository(`far/${name}`);
   await assertPulls(cache, "1", v1);
   const stored = `/projects/far/repositories/library%252Fapp/artifacts`;
-  while (!(await near.api("GET", stored).then((list) => list.text(), () => "")).includes("digest"))
+  while (
+    !(
+      await near.api("GET", stored).then(
+        (list) => list.text(),
+        () => "",
+      )
+    ).includes("digest")
+  )
     await near.env.clock.sleep(20);
   return { far, near, cache };
 }
@@ -164,7 +171,10 @@ test("a proxy cache rebuilds a layer from a delta", async (t) => {
   const { far, near, cache } = await openCache(t);
   await assertPulls(cache, "2", v2);
   assert.equal(readsOf(far, v2), 0);
-  assert.match(await near.env.renderMetrics(), /cache_delta_saved_bytes_total{project="far"} 1\d{6}/);
+  assert.match(
+    await near.env.renderMetrics(),
+    /cache_delta_saved_bytes_total{project="far"} 1\d{6}/,
+  );
 });
 
 test("a proxy cache downloads the whole layer if the delta is wrong", async (t) => {
@@ -186,5 +196,8 @@ test("a proxy cache sends its client the first bytes while a layer is rebuilt", 
     hasBytes.resolve();
   }
   assert.ok(Buffer.concat(chunks).equals(v2.layer.bytes));
-  assert.match(await near.env.renderMetrics(), /cache_delta_saved_bytes_total{project="far"} 1\d{6}/);
+  assert.match(
+    await near.env.renderMetrics(),
+    /cache_delta_saved_bytes_total{project="far"} 1\d{6}/,
+  );
 });

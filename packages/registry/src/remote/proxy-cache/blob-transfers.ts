@@ -124,11 +124,19 @@ export function createBlobTransfers(env: Env, { store, blobs, deltas }: CacheDep
     return (await mountBlob(store, mount).catch(storageThrew)).ok;
   }
 
-  async function openAsDelta(transfer: Transfer, upstream: RemoteRepository): Promise<RemoteBlob | null> {
+  async function openAsDelta(
+    transfer: Transfer,
+    upstream: RemoteRepository,
+  ): Promise<RemoteBlob | null> {
     if (deltas === undefined) return null;
     const { repository, digest, size, signal } = transfer;
     return await downloadAsDelta(env, {
-      store, deltas, upstream, digest, size, signal,
+      store,
+      deltas,
+      upstream,
+      digest,
+      size,
+      signal,
       repository: repository.name,
       link: linkOf(repository),
       carry: (part) => carry(transfer, part),
@@ -141,7 +149,10 @@ export function createBlobTransfers(env: Env, { store, blobs, deltas }: CacheDep
     const upstream = await repository.upstream(signal);
     let blob = await openAsDelta(transfer, upstream);
     if (!blob) {
-      const whole = await upstream.getBlob(digest, size === undefined ? { signal } : { signal, size });
+      const whole = await upstream.getBlob(
+        digest,
+        size === undefined ? { signal } : { signal, size },
+      );
       if (!whole.ok) return whole;
       blob = { bytes: whole.value.bytes, stream: carry(transfer, whole.value) };
     }

@@ -6,7 +6,12 @@ import { RateLimiter, Semaphore } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Store } from "@sampan/kv/txn";
 import { type Digest, formatReference, type RepositoryName, type Tag } from "@sampan/oci/model";
-import { copyArtifact, createMountCache, type DeltaLink, type RemoteRepository } from "@sampan/oci/remote";
+import {
+  copyArtifact,
+  createMountCache,
+  type DeltaLink,
+  type RemoteRepository,
+} from "@sampan/oci/remote";
 import { withSnapshot } from "../../../base/index.ts";
 import {
   baseTagOf,
