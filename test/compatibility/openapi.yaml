@@ -13503,6 +13503,8 @@ paths:
                       type: integer
                     policy_id:
                       type: integer
+                    saved_by_deltas:
+                      type: integer
                     start_time:
                       format: date-time
                       type: string
@@ -13605,6 +13607,8 @@ paths:
                   in_progress:
                     type: integer
                   policy_id:
+                    type: integer
+                  saved_by_deltas:
                     type: integer
                   start_time:
                     format: date-time
@@ -15003,6 +15007,8 @@ paths:
                         in_progress:
                           type: integer
                         policy_id:
+                          type: integer
+                        saved_by_deltas:
                           type: integer
                         start_time:
                           format: date-time

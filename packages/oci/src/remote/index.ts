@@ -25,10 +25,10 @@ export {
   platformOfConfig,
   platformsOf,
 } from "./copy/platform.ts";
-export type { RemoteBlob } from "./distribution/blobs.ts";
-export type { DeltaPair, RemoteDelta, RemoteDeltas } from "./deltas/requests.ts";
 export { DeltaLink } from "./deltas/link.ts";
 export { chooseDelta, type DeltaRoute, openDelta, orWholeBlob } from "./deltas/receiving.ts";
+export type { DeltaPair, RemoteDelta, RemoteDeltas } from "./deltas/requests.ts";
+export type { RemoteBlob } from "./distribution/blobs.ts";
 export { validNames } from "./distribution/lists.ts";
 export { BoundedList } from "./distribution/lists-limit.ts";
 export type { ManifestContent, RemoteManifest } from "./distribution/manifests.ts";

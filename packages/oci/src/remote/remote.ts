@@ -5,10 +5,10 @@
 import type { Env, Result } from "@sampan/env";
 import type { Digest, Reference, RepositoryName, Tag } from "../model/index.ts";
 import type { TlsOptions } from "./connections/tls-settings.ts";
+import { createRemoteDeltas, type RemoteDeltas, watchDeltaOffer } from "./deltas/requests.ts";
 import type { GetBlobOptions, RemoteBlob } from "./distribution/blobs.ts";
 import { deleteBlob, getBlob, headBlob } from "./distribution/blobs.ts";
 import { requestConversion } from "./distribution/conversion.ts";
-import { createRemoteDeltas, type RemoteDeltas, watchDeltaOffer } from "./deltas/requests.ts";
 import type { ListOptions } from "./distribution/lists.ts";
 import { listRepositories, listTags, ping } from "./distribution/lists.ts";
 import type { ManifestContent, ManifestHead, RemoteManifest } from "./distribution/manifests.ts";

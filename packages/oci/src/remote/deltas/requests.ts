@@ -13,9 +13,9 @@ import {
   deltaWaitMsMax,
   parseDeltaBases,
 } from "../../model/index.ts";
+import { headBlob, type RemoteBlob } from "../distribution/blobs.ts";
 import type { HttpBody, HttpClient } from "../http-client.ts";
 import { type RepositoryEndpoint, repositoryScope, repositoryUrl } from "../requests/endpoint.ts";
-import { headBlob, type RemoteBlob } from "../distribution/blobs.ts";
 
 export interface DeltaPair {
   /** The blob that the delta rebuilds. */

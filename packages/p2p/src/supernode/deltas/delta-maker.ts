@@ -1,6 +1,6 @@
 // Makes each delta once, from two layers whose swarms are open, and stores it in the piece cache.
 
-import { deltaBytesMax } from "@sampan/delta/choice";
+import { deltaBytesMax, resemblance, sampleBytes } from "@sampan/delta/choice";
 import { type Env, errorCode, errorMessage, IoError, withAnySignal } from "@sampan/env";
 import { unlessAborted } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
@@ -10,7 +10,6 @@ import type { HeldBlob, PieceStore } from "../../pieces/piece-store.ts";
 import { contentOf, type LoadCodec, storeWhole } from "../../pieces/whole-blobs.ts";
 import { readSwarm } from "../files/segment-reads.ts";
 import type { Swarms } from "../swarms/swarms.ts";
-import { resemblance, sampleBytes } from "@sampan/delta/choice";
 
 export interface DeltaMakerDeps {
   readonly loadCodec: LoadCodec;

@@ -3,10 +3,9 @@
 
 import { type Env, err, IoError, ok } from "@sampan/env";
 import { Semaphore } from "@sampan/env/async";
-import { BoundedCache } from "@sampan/env/cache";
 import { memoryBudget } from "@sampan/env/memory";
 import type { ByteRange, Digest } from "@sampan/oci/model";
-import { DeltaLink, type RemoteBlob, type RemoteRepository } from "@sampan/oci/remote";
+import type { RemoteBlob } from "@sampan/oci/remote";
 import {
   type BlobUpload,
   isReadOnly,
@@ -24,17 +23,13 @@ import {
   mountBlob,
   readBlobRecord,
 } from "../../content/index.ts";
-import { downloadAsDelta } from "./delta-downloads.ts";
+import { createBlobReads } from "./blob-reads.ts";
 import { Spool } from "./spool.ts";
 import type { CacheDeps, CachedRepository, Fetched } from "./upstream.ts";
 import { limitOf, storageThrew, storeFailed } from "./upstream.ts";
 
 /** The number of repositories that are searched for a copy of the blob in the same project. */
 const mountCandidatesMax = 100;
-/** Harbor's `proxy_speed_kb` is in kilobits per second. */
-const bytesPerKilobit = 128;
-/** Beyond this many measured links the least recently used is forgotten. */
-const linksMax = 1_000;
 
 export interface Wanted {
   readonly repository: CachedRepository;
@@ -72,26 +67,10 @@ export interface BlobTransfers {
   ): AsyncIterable<Uint8Array>;
 }
 
-export function createBlobTransfers(env: Env, { store, blobs, deltas }: CacheDeps): BlobTransfers {
+export function createBlobTransfers(env: Env, deps: CacheDeps): BlobTransfers {
+  const { store, blobs } = deps;
   const slots = new Map<number, { readonly limit: number; readonly semaphore: Semaphore }>();
-  const received = env.metrics.counter("sampan_registry_proxy_cache_upstream_bytes_total", {
-    help: "Blob bytes that proxy cache projects downloaded from their upstream registries.",
-    labels: ["project"],
-  });
-  const saved = env.metrics.counter("sampan_registry_proxy_cache_delta_saved_bytes_total", {
-    help: "Blob bytes that proxy cache projects did not download, because they rebuilt them from deltas.",
-    labels: ["project"],
-  });
-  const links = new BoundedCache<string, DeltaLink>({ max: linksMax });
-
-  /** The speed limit is part of the link, so a new limit starts a new measurement. */
-  function linkOf(repository: CachedRepository): DeltaLink {
-    const bytesPerMs = speedLimitOf(repository);
-    const key = `${repository.project.registryId} ${bytesPerMs}`;
-    const link = links.get(key) ?? new DeltaLink(env.clock, bytesPerMs);
-    links.set(key, link);
-    return link;
-  }
+  const reads = createBlobReads(env, deps);
 
   function slotsOf({ project }: CachedRepository): Semaphore {
     const limit = limitOf(project, "max_upstream_conn");
@@ -124,40 +103,14 @@ export function createBlobTransfers(env: Env, { store, blobs, deltas }: CacheDep
     return (await mountBlob(store, mount).catch(storageThrew)).ok;
   }
 
-  async function openAsDelta(
-    transfer: Transfer,
-    upstream: RemoteRepository,
-  ): Promise<RemoteBlob | null> {
-    if (deltas === undefined) return null;
-    const { repository, digest, size, signal } = transfer;
-    return await downloadAsDelta(env, {
-      store,
-      deltas,
-      upstream,
-      digest,
-      size,
-      signal,
-      repository: repository.name,
-      link: linkOf(repository),
-      carry: (part) => carry(transfer, part),
-      onSaved: (bytes) => saved.add(bytes, { project: repository.project.name }),
-    });
-  }
-
   async function download(transfer: Transfer): Promise<Fetched<null>> {
-    const { repository, digest, size, signal } = transfer;
-    const upstream = await repository.upstream(signal);
-    let blob = await openAsDelta(transfer, upstream);
-    if (!blob) {
-      const whole = await upstream.getBlob(
-        digest,
-        size === undefined ? { signal } : { signal, size },
-      );
-      if (!whole.ok) return whole;
-      blob = { bytes: whole.value.bytes, stream: carry(transfer, whole.value) };
-    }
-    transfer.state.bytes = blob.bytes;
-    return save(transfer, blob).catch((error: unknown) => {
+    const onProgress = (): void => {
+      transfer.state.progressMs = env.clock.monotonic();
+    };
+    const blob = await reads.quickest({ ...transfer, onProgress });
+    if (!blob.ok) return blob;
+    transfer.state.bytes = blob.value.bytes;
+    return save(transfer, blob.value).catch((error: unknown) => {
       if (transfer.state.isBroken) throw error;
       return storageThrew(error);
     });
@@ -214,30 +167,14 @@ export function createBlobTransfers(env: Env, { store, blobs, deltas }: CacheDep
   ): Promise<void> {
     const spool = await Spool.open(env, blobs, { upload, bytes: blob.bytes });
     transfer.onStart(spool);
-    await spool.fill(receive(transfer, blob.stream), memoryBudget(env));
+    await spool.fill(receive(transfer, blob), memoryBudget(env));
     transfer.state.isVerified = true;
   }
 
-  /** Limits, counts and times the bytes that cross the link. */
-  async function* carry(
-    transfer: Omit<Transfer, "onStart">,
-    blob: RemoteBlob,
-  ): AsyncGenerator<Uint8Array> {
-    using timing = linkOf(transfer.repository).time(blob.bytes);
-    for await (const chunk of timing.count(paced(env, transfer, blob))) {
-      received.add(chunk.length, { project: transfer.repository.project.name });
-      transfer.state.progressMs = env.clock.monotonic();
-      yield chunk;
-    }
-  }
-
   /** Throws at the end if the digest does not match. */
-  async function* receive(
-    transfer: Transfer,
-    stream: AsyncIterable<Uint8Array>,
-  ): AsyncGenerator<Uint8Array> {
+  async function* receive(transfer: Transfer, blob: RemoteBlob): AsyncGenerator<Uint8Array> {
     try {
-      for await (const chunk of stream) {
+      for await (const chunk of blob.stream) {
         transfer.state.progressMs = env.clock.monotonic();
         yield chunk;
       }
@@ -257,12 +194,11 @@ export function createBlobTransfers(env: Env, { store, blobs, deltas }: CacheDep
     const slot = slotsOf(wanted.repository);
     await slot.acquire();
     try {
-      const upstream = await wanted.repository.upstream(signal);
-      const blob = await upstream.getBlob(wanted.digest, { signal, size: wanted.size });
+      const blob = await reads.whole({ ...wanted, signal });
       if (!blob.ok) throw new IoError("interrupted", blob.error.message);
       let position = 0;
       let last: Uint8Array | null = null;
-      for await (const chunk of carry({ ...wanted, signal, state: newState() }, blob.value)) {
+      for await (const chunk of blob.value.stream) {
         const part = chunk.subarray(Math.max(range.start - position, 0), range.end - position);
         position += chunk.length;
         if (position >= blob.value.bytes && range.end === blob.value.bytes) last = part;
@@ -283,31 +219,4 @@ export function createBlobTransfers(env: Env, { store, blobs, deltas }: CacheDep
       return slotsOf(transfer.repository).run(1, () => download(transfer));
     },
   };
-}
-
-/** Returns bytes per millisecond. */
-function speedLimitOf({ project }: CachedRepository): number {
-  return (limitOf(project, "proxy_speed_kb") * bytesPerKilobit) / 1_000;
-}
-
-/** Applies the project's speed limit. */
-async function* paced(
-  env: Env,
-  transfer: Omit<Transfer, "onStart">,
-  blob: RemoteBlob,
-): AsyncGenerator<Uint8Array> {
-  const bytesPerMs = speedLimitOf(transfer.repository);
-  // With a low limit, small steps keep the clients' connections from looking stalled.
-  const stepBytes = Math.ceil(bytesPerMs * 1_000);
-  let dueMs = env.clock.monotonic();
-  for await (const chunk of blob.stream) {
-    for (let offset = 0; offset < chunk.length; offset += stepBytes) {
-      const part = chunk.subarray(offset, offset + stepBytes);
-      const nowMs = env.clock.monotonic();
-      // A pause of the upstream earns a burst of at most one second.
-      dueMs = Math.max(dueMs, nowMs - 1_000) + part.length / bytesPerMs;
-      if (dueMs > nowMs) await env.clock.sleep(dueMs - nowMs, transfer.signal);
-      yield part;
-    }
-  }
 }

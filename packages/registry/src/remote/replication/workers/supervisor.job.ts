@@ -1,10 +1,10 @@
 // Finds the policies that have work, takes their leases and runs their workers. Every process runs
 // this loop. While no policy has work, it reads one empty range per poll and writes nothing.
 
-import { BoundedCache } from "@sampan/env/cache";
-import { DeltaLink } from "@sampan/oci/remote";
 import { AssertionError, type Env, errorMessage, withAnySignal } from "@sampan/env";
 import { Wakeup } from "@sampan/env/async";
+import { BoundedCache } from "@sampan/env/cache";
+import { DeltaLink } from "@sampan/oci/remote";
 import {
   type Fail,
   LeaseWatch,
