@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { computeDigest, digestHex } from "@sampan/oci/model";
+import { computeDigest, digestHex, linkProbeBytes } from "@sampan/oci/model";
 import { checkParts, spacedRanges } from "@sampan/oci/testing";
 import { routes } from "./routes.ts";
 import { errorCodes, jsonOf } from "./testing/http-client.ts";
@@ -468,6 +468,21 @@ check("POST /v2/{name}/_sampan/estargz/{digest}", "confirms the request", async 
   const answer = await world.expect(202, "POST", `${base}/_sampan/estargz/${digest}`);
   assert.equal(answer.headers["sampan-copy-of"], digest);
   await world.expect(400, "POST", `${base}/_sampan/estargz/nonsense`);
+});
+
+// This registry has no codec. delivery/deltas tests these routes with one.
+for (const route of ["GET bases", "GET deltas", "PUT deltas"]) {
+  const [method = "", kind] = route.split(" ");
+  check(`${method} /v2/{name}/_sampan/${kind}/{digest}`, "needs a codec", async (world) => {
+    const digest = await world.pushBlob(repository, Buffer.from("layer"));
+    await world.expect(404, method, `${base}/_sampan/${kind}/${digest}?base=${digest}`);
+  });
+}
+
+check("POST /v2/{name}/_sampan/probe/{digest}", "discards a small body", async (world) => {
+  const path = `${base}/_sampan/probe/sha256:${"0".repeat(64)}`;
+  await world.expect(204, "POST", path, { body: Buffer.alloc(linkProbeBytes) });
+  await world.expect(400, "POST", path, { body: Buffer.alloc(linkProbeBytes + 1) });
 });
 
 test("every route has a permission and a case of conformance", () => {
