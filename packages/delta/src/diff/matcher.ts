@@ -15,7 +15,7 @@ const segmentsMax = 2 ** 20;
 const coarseUnits = 16;
 const coarseBitsMax = 23;
 /** The least distance between two samples. It doubles with the size of the base. */
-const strideMin = 8;
+const strideMin = 32;
 const loadedUnitsMin = 64;
 
 /** A shorter match takes more bytes than its units do. */
