@@ -18,7 +18,13 @@ const rollOut = (id: string, repository: string, tag: string, day: number) => ({
   size: 2048,
   start_time: `2027-01-0${day}T10:00:00.000Z`,
   counts: { done: 2, pulling: 1, failed: 0, not_pulled: 1, not_reporting: 0 },
-  bytes: { from_peers: 4096, from_supernode: 3072, from_origin: 1024, direct: 0 },
+  bytes: {
+    from_peers: 4096,
+    from_supernode: 3072,
+    from_origin: 1024,
+    direct: 0,
+    saved_by_deltas: 5120,
+  },
 });
 const rollOuts = [
   rollOut("a", "library/nginx", "v2", 1),
@@ -64,10 +70,8 @@ test("a repository limits the list, and an image shows its latest roll-out", asy
   match((await run()).out, /\nc{16} +docker\.io\/team\/app:v1 +2\.0 KiB +2\/4 +1 +0 +1\.0 KiB /);
   deepEqual(JSON.parse((await run("nginx", "--json")).out), rollOuts.slice(0, 2));
   const { out } = await run("docker.io/library/nginx:v2");
-  match(
-    out,
-    /id +b{16}\n.*done +2 of 4 nodes\n.*from the origin +1\.0 KiB\n +earlier roll-outs +a{16}\n/s,
-  );
+  match(out, /id +b{16}\n.*done +2 of 4 nodes\n.*from the origin +1\.0 KiB\n/s);
+  match(out, /\n +saved by deltas +5\.0 KiB\n +earlier roll-outs +a{16}\n/);
   match(out, /\n3f9a +evil\ufffd\[2J\ufffdhost +pulling 12% .* its link is slow or limited\n$/);
   for (const name of ["a".repeat(16), `nginx@${rollOuts[0]?.digest}`, `${rollOuts[0]?.digest}`]) {
     equal(JSON.parse((await run(name, "--json")).out).id, rollOuts[0]?.id);

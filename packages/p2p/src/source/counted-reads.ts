@@ -7,16 +7,19 @@ import type { Refusal, Source } from "./source.ts";
 
 type Read = Result<AsyncIterable<Uint8Array>, Refusal>;
 
-/** Calls `add` for each chunk of a blob that is read. */
+/** Calls `add` for each chunk of a blob, or of its delta, that is read. */
 export function countingBlobs(
   source: Source,
   add: (digest: Digest, bytes: number) => void,
 ): Source {
   const read: Source["read"] = async (wanted, range, signal) =>
     counted(await source.read(wanted, range, signal), (bytes) => add(wanted.digest, bytes));
-  return new Proxy(source, {
-    get: (_, name: keyof Source) => (name === "read" ? read : source[name]),
-  });
+  const readDelta: Source["readDelta"] = async (wanted, request, signal) => {
+    const found = (await source.readDelta?.(wanted, request, signal)) ?? null;
+    return found && { ...found, chunks: count(found.chunks, (bytes) => add(wanted.digest, bytes)) };
+  };
+  const own: Partial<Source> = { read, readDelta };
+  return new Proxy(source, { get: (_, name: keyof Source) => own[name] ?? source[name] });
 }
 
 export function countingFiles(source: FileSource, add: (bytes: number) => void): FileSource {
@@ -28,11 +31,15 @@ export function countingFiles(source: FileSource, add: (bytes: number) => void):
 }
 
 function counted(read: Read, add: (bytes: number) => void): Read {
-  async function* count(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-    for await (const chunk of chunks) {
-      add(chunk.length);
-      yield chunk;
-    }
+  return read.ok ? ok(count(read.value, add)) : read;
+}
+
+async function* count(
+  chunks: AsyncIterable<Uint8Array>,
+  add: (bytes: number) => void,
+): AsyncGenerator<Uint8Array> {
+  for await (const chunk of chunks) {
+    add(chunk.length);
+    yield chunk;
   }
-  return read.ok ? ok(count(read.value)) : read;
 }

@@ -114,6 +114,11 @@ export function createOriginLimit(clock: Clock, rate: number | null): OriginLimi
         const group = `${wanted.registry}/${wanted.repository}`;
         return limit(await source.read(wanted, range, signal), group, range, signal);
       },
+      async readDelta(wanted, request, signal) {
+        const found = (await source.readDelta?.(wanted, request, signal)) ?? null;
+        const group = `${wanted.registry}/${wanted.repository}`;
+        return found && { ...found, chunks: pace(found.chunks, group, found.bytes, signal) };
+      },
     }),
     files: (source) => ({
       stat: (file, signal) => source.stat(file, signal),

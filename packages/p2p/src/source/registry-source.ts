@@ -6,6 +6,8 @@ import { BoundedCache } from "@sampan/env/cache";
 import {
   cacheHeader,
   computeDigest,
+  deltaFormat,
+  deltasHeader,
   digestAlgorithm,
   loginRequiredHeader,
   manifestBytesMax,
@@ -36,6 +38,7 @@ import { withPatience } from "./patience.ts";
 import { readReferrersPage, referrersQueryOf } from "./referrers.ts";
 import { isDefinite, isLoginRequired, type SourceResponse, sourceFailure } from "./refusals.ts";
 import { blobPath, find, read, readPieceHashes } from "./registry-blobs.ts";
+import { readDelta } from "./registry-deltas.ts";
 import {
   isDockerHub,
   isListed,
@@ -186,6 +189,7 @@ export function createRegistrySource(env: Env, options: RegistrySourceOptions): 
     find: (wanted, signal) => find(ask, measured, wanted, signal),
     read: (wanted, range, signal) => read(ask, measured, { wanted, range, signal }),
     pieceHashes: (wanted, request, signal) => readPieceHashes(ask, wanted, request, signal),
+    readDelta: (wanted, request, signal) => readDelta(ask, wanted, request, signal),
     isDelayed: (wanted) => {
       const location = locationOf(upstreamOf(wanted, options.upstreams ?? []), options);
       if (location === null) return false;
@@ -335,7 +339,12 @@ async function readManifest(
   const mediaType = response.header("content-type") ?? "";
   // A proxy that adds its own login may pass the header on to an anonymous client.
   const isClosed = wanted.credential !== "" && response.header(loginRequiredHeader) !== null;
-  const facts = { mediaType, ...(isClosed && { isLoginRequired: true }) };
+  const hasDeltas = response.header(deltasHeader) === deltaFormat;
+  const facts = {
+    mediaType,
+    ...(isClosed && { isLoginRequired: true }),
+    ...(hasDeltas && { hasDeltas }),
+  };
   if (!head) {
     const content = await response.bytes(manifestBytesMax);
     const stated = response.header("docker-content-digest");

@@ -2,7 +2,7 @@
 // the co-located registry's own blob store (composed in `server`).
 
 import type { Result } from "@sampan/env";
-import type { ProbeMiss } from "@sampan/oci/model";
+import type { Digest, ProbeMiss } from "@sampan/oci/model";
 import type { BlobRequest } from "../wire/messages.ts";
 
 /** The names are part of the protocol between nodes. refusals.ts groups them by their effect. */
@@ -60,6 +60,20 @@ export interface PieceHashesRequest {
   readonly bytes: number;
 }
 
+export interface DeltaRequest {
+  readonly base: Digest;
+  /** The size of the blob that the delta gives. */
+  readonly size: number;
+  /** How long the registry may take to make it. */
+  readonly waitMs: number;
+}
+
+export interface FoundDelta {
+  readonly bytes: number;
+  /** They are not verified. Aborting the request closes the connection. */
+  readonly chunks: AsyncIterable<Uint8Array>;
+}
+
 export interface FoundManifest {
   readonly mediaType: string;
   readonly digest: string;
@@ -70,6 +84,8 @@ export interface FoundManifest {
   readonly coversBlobs?: boolean;
   /** True if the registry has announced that it serves nothing without a login. */
   readonly isLoginRequired?: boolean;
+  /** True if the registry has announced that it serves deltas. */
+  readonly hasDeltas?: boolean;
   /** Lets an agent report on its pull. Only a supernode's response has one. */
   readonly receipt?: Uint8Array | undefined;
   /**
@@ -140,6 +156,12 @@ export interface Source {
     request: PieceHashesRequest,
     signal: AbortSignal,
   ): Promise<Uint8Array | "pending" | null>;
+  /** Returns null if the registry has no delta of the blob for this client in time. */
+  readDelta?(
+    wanted: BlobRequest,
+    request: DeltaRequest,
+    signal: AbortSignal,
+  ): Promise<FoundDelta | null>;
   /** Returns a value that changes when the registry's earlier answers no longer count. */
   epochOf?(registry: string): string | null;
   /** Returns true if the source asked, with Retry-After, to delay this client's reads of the blob. */

@@ -43,6 +43,7 @@ import { createEvictionNotices } from "./access/eviction-notices.ts";
 import { ImagePermissions } from "./access/image-permissions.ts";
 import { createBlockRelay } from "./access/offline-logins.ts";
 import { Siblings } from "./access/siblings.ts";
+import { OriginDeltas } from "./deltas/origin-deltas.ts";
 import type { OriginHooks } from "./fetch/source-fetch.ts";
 import { PreheatJobs } from "./preheat/jobs.ts";
 import { createSupernodeLoader } from "./preheat/loader.ts";
@@ -99,7 +100,7 @@ export interface SupernodeDeps {
   /** The origin of files. Without it, the supernode distributes only blobs. */
   readonly files?: FileSource;
   readonly origin?: OriginHooks;
-  /** Without it, the supernode makes no deltas. */
+  /** Without it, the supernode makes and applies no deltas. */
   readonly loadCodec?: LoadCodec | undefined;
   readonly removeCached?: RemoveCached | undefined;
   /** Returns the evicted nodes. */
@@ -143,7 +144,8 @@ export function createSupernode(
   const links = new Set<Link>();
   const { activity, counted, receipts, rollOuts, swarmHooks } = createRecords(env, given);
   const closed = new ClosedRegistries(env, { ...counted, agents: links }, ending.signal);
-  const deps = { ...counted, receipts, source: closed.source };
+  const observed = { ...counted, receipts, source: closed.source };
+  const deps = { ...observed, source: withOriginDeltas(env, observed, () => swarms) };
   const agents = new Members(env);
   const upstreams = (options.upstreams ?? []).slice(0, upstreamsMax);
   const relayBlock = createBlockRelay(env, deps.privateContent, links);
@@ -303,6 +305,11 @@ function createRecords({ clock }: Env, deps: SupernodeDeps) {
   };
   const onNamed = (repository: string): void => rollOuts.namedBySwarm(repository);
   return { activity, counted, receipts, rollOuts, swarmHooks: { onNamed, onReceived } };
+}
+
+function withOriginDeltas(env: Env, deps: SupernodeDeps, swarms: () => Swarms): Source {
+  const { loadCodec, source } = deps;
+  return loadCodec ? new OriginDeltas(env, { ...deps, loadCodec, swarms }).source : source;
 }
 
 function sendSettings(link: Link, deps: SupernodeDeps, upstreams: readonly Upstream[]): void {

@@ -41,6 +41,9 @@ export function createOwnSource(deps: OwnBlobsDeps): Source {
     pieceHashes: async (wanted, request, signal) => {
       return (await of(wanted).pieceHashes?.(wanted, request, signal)) ?? null;
     },
+    // The local registry's blobs cross no link.
+    readDelta: async (wanted, request, signal) =>
+      isOwn(wanted.registry) ? null : ((await others.readDelta?.(wanted, request, signal)) ?? null),
     isDelayed: (wanted) => of(wanted).isDelayed?.(wanted) === true,
     hasProved: (wanted) => of(wanted).hasProved?.(wanted) === true,
     markProved: (wanted) => of(wanted).markProved?.(wanted),

@@ -17,6 +17,7 @@ import { type Digest, pieceCount, pieceRange } from "@sampan/oci/model";
 import type { Exchange } from "../../exchange/exchange.ts";
 import type { PieceStore } from "../../pieces/piece-store.ts";
 import { contentOf, type LoadCodec } from "../../pieces/whole-blobs.ts";
+import { EarlierImages } from "../../source/earlier-images.ts";
 import type { PublicContent } from "../../source/public-content.ts";
 import { deltaBasesMax } from "../../wire/delta-messages.ts";
 import type { BlobRequest, MessageOf } from "../../wire/messages.ts";
@@ -27,7 +28,6 @@ import type { Downloads } from "../downloads/downloads.ts";
 import type { Manifests } from "../mirror/manifests.ts";
 import type { Pulls } from "../pulls/pulls.ts";
 import type { Supernodes } from "../supernodes/supernodes.ts";
-import { EarlierImages } from "./earlier-images.ts";
 
 export interface DeltasDeps {
   readonly loadCodec: LoadCodec;
@@ -128,7 +128,7 @@ export class Deltas {
     // An unmeasured link may be a fast one, and the whole layer measures it.
     const linkBytesPerMs = exchange.downloadBytesPerMs ?? null;
     if (linkBytesPerMs === null || linkBytesPerMs >= rebuiltBytesPerMsMax) return null;
-    const ranked = this.#images.basesOf(wanted);
+    const ranked = this.#images.find(wanted)?.bases ?? [];
     if (ranked.length === 0 || size > store.usage.bytesMax) return null;
     if (!supernodes.ownerOf(wanted.digest)?.link?.supports("deltas")) return null;
     const cached = store.list();

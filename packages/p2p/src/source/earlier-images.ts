@@ -1,13 +1,13 @@
-// Remembers the layers of the images that this node has pulled, to find the earlier versions of a layer.
+// Remembers the layers of the images that this node has seen, to find the earlier versions of a layer.
 
 import { type Layer, rankBases } from "@sampan/delta/choice";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Digest } from "@sampan/oci/model";
-import { imageBlobsOf } from "../../source/image-blobs.ts";
-import type { PublicContent } from "../../source/public-content.ts";
-import { canonicalName } from "../../source/registry-location.ts";
-import type { Caller, FoundManifest } from "../../source/source.ts";
-import type { BlobRequest } from "../../wire/messages.ts";
+import type { BlobRequest } from "../wire/messages.ts";
+import { imageBlobsOf } from "./image-blobs.ts";
+import type { PublicContent } from "./public-content.ts";
+import { canonicalName } from "./registry-location.ts";
+import type { Caller, FoundManifest } from "./source.ts";
 
 interface Image {
   readonly digest: string;
@@ -20,15 +20,15 @@ const imagesMax = 8;
 const layersMax = 8_192;
 
 export class EarlierImages {
-  readonly #records: Pick<PublicContent, "findManifests">;
+  readonly #records: Pick<PublicContent, "findManifests"> | undefined;
   /** By repository, the newest first. */
   readonly #images = new BoundedCache<string, readonly Image[]>({
     max: layersMax,
     sizeOf: (images) => images.reduce((sum, { layers }) => sum + layers.length, 1),
   });
 
-  /** `records` has the public images from before the agent's start. */
-  constructor(records: Pick<PublicContent, "findManifests">) {
+  /** `records` has the public images from before the node's start. */
+  constructor(records: Pick<PublicContent, "findManifests"> | undefined) {
     this.#records = records;
   }
 
@@ -40,8 +40,7 @@ export class EarlierImages {
     if (image === undefined) return;
     const earlier =
       known ??
-      this.#records
-        .findManifests(caller)
+      (this.#records?.findManifests(caller) ?? [])
         .slice(-2 * imagesMax)
         .reverse()
         .flatMap(imageOf);
@@ -49,16 +48,17 @@ export class EarlierImages {
     this.#images.set(name, [image, ...others].slice(0, imagesMax));
   }
 
-  /** Returns the layers that the requested one has probably replaced, the likeliest first. */
-  basesOf(wanted: BlobRequest): Digest[] {
+  /** Returns the layer's size, and the layers that it has probably replaced, the likeliest first. */
+  find(wanted: BlobRequest): { readonly size: number; readonly bases: Digest[] } | null {
     const images = this.#images.get(canonicalName(wanted)) ?? [];
     for (const image of images) {
       const target = image.layers.find(({ digest }) => digest === wanted.digest);
       if (target === undefined) continue;
       const earlier = images.filter((other) => other !== image).map(({ layers }) => layers);
-      return rankBases(target, image.layers, earlier).map(({ digest }) => digest);
+      const bases = rankBases(target, image.layers, earlier).map(({ digest }) => digest);
+      return { size: target.size, bases };
     }
-    return [];
+    return null;
   }
 }
 
