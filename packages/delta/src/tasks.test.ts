@@ -5,7 +5,8 @@ import { hash } from "node:crypto";
 import test from "node:test";
 import { constants, gzipSync, zstdCompressSync } from "node:zlib";
 import { createSimulatedRandom } from "@sampan/env/simulated";
-import { columnBytesMax, readFrames } from "./diff/frames.ts";
+import { Column, columnBytesMax, readFrames } from "./diff/frames.ts";
+import { segmentUnits, slots } from "./diff/segments.ts";
 import { runTask, type Task } from "./tasks.ts";
 import { huffman, memberOfBits } from "./testing/deflate-writer.ts";
 import { layerVersions, mixedVersions, randomText } from "./testing/layers.ts";
@@ -178,6 +179,24 @@ test("a column above the limit, and steps that write nothing, are refused", () =
   );
   const copy = deltaOf([Buffer.of(0), Buffer.of(6), Buffer.of(0), Buffer.of(0, 0, 0)]);
   assert.equal(apply(target, copy, target).code, "ok");
+});
+
+test("a delta that wastes time is refused, although it gives the digest", () => {
+  const target = Buffer.from("target");
+  const step = [Buffer.of(0), Buffer.of(6), Buffer.of(0), Buffer.of(0, 0, 0)];
+  const padded = deltaOf([...step, Buffer.alloc(columnBytesMax)]);
+  assert.equal(apply(target, padded, target).code, "corrupt");
+
+  /** Each step copies one byte from another segment that has the same slot. */
+  const reloading = (steps: number): string => {
+    const addresses = new Column(new Uint8Array(5 * steps));
+    addresses.putNumber(0);
+    for (let done = 1; done < steps; done++) addresses.putNumber(2 * slots * segmentUnits);
+    const counts = [Buffer.alloc(steps), Buffer.alloc(steps, 1)];
+    const columns = [...counts, addresses.bytes.subarray(0, addresses.at), Buffer.alloc(3 * steps)];
+    return apply(target, deltaOf(columns), Buffer.alloc(steps, "t")).code;
+  };
+  assert.deepEqual([reloading(2 * slots), reloading(3 * slots)], ["ok", "corrupt"]);
 });
 
 test("damaged deltas and blobs give the right bytes or `corrupt`", () => {

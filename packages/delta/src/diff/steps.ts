@@ -16,6 +16,11 @@ export type Write = (chunk: Uint8Array) => void;
 const partUnits = 256 * 1024;
 /** A frame ends after the part in which a column passes this. No part adds more than four bytes a unit. */
 const frameBytes = columnBytesMax / 4;
+/**
+ * The matcher loads `slots` segments and two more for each one of the target, and begins with full slots.
+ * The receiver never needs more loads than that, so a delta that asks for more is built to waste time.
+ */
+const loadsMax = (units: number): number => 2 * slots + (3 * (units + partUnits)) / segmentUnits;
 
 /** An address is stored as one of these, or as its difference from the end of the literals. */
 const sameAsBefore = 0;
@@ -74,7 +79,7 @@ export function writeTarget(base: Content, delta: Content, write: Write): void {
   const segments = new Segments(base);
   const joiner = new Joiner(write);
   const literals = new Uint16Array(partUnits + 1);
-  let end = 0;
+  let [end, units, loads] = [0, 0, 0];
   for (const frame of readFrames(delta)) {
     while (!frame.literalCounts.isRead) {
       const count = frame.literalCounts.takeNumber();
@@ -82,18 +87,23 @@ export function writeTarget(base: Content, delta: Content, write: Write): void {
       const isValid = count <= partUnits && count + length > 0;
       if (!isValid || takeLiterals(frame, literals, count) !== count) throw invalidStep();
       joiner.push(literals, 0, count);
+      units += count + length;
       if (length === 0) continue;
       const address = decodeAddress(frame.addresses.takeNumber(), end, count);
       const segment = segmentOf(address);
       end = address + length;
       if (address < 0 || segment >= 2 ** 31 || segmentOf(end - 1) !== segment) throw invalidStep();
       if (!segments.has(segment)) {
+        if (++loads > loadsMax(units)) throw corrupt("the delta reads its base too often");
         const { positions } = frame;
         const [bit, expects] = [positions.takeNumber(), positions.takeNumber()];
         segments.load(segment, { bit, expects, detail: positions.takeNumber() });
       }
       joiner.push(segments.units, indexOf(address), indexOf(address) + length);
     }
+    // Bytes that no step reads would cost time to decompress, which the output's size does not limit.
+    if (!Object.values(frame).every(({ isRead }) => isRead))
+      throw corrupt("a column of the delta has unused bytes");
   }
   joiner.end();
 }
