@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { hash } from "node:crypto";
-import { mkdtemp, open, readdir, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, open, readdir, rm, statfs, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Readable } from "node:stream";
+import { PassThrough, Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import test, { type TestContext } from "node:test";
 import { createNodeEnv } from "@sampan/env/node";
@@ -93,4 +93,17 @@ test("a delta that would fill the disk is not begun", async (context) => {
   const { codec } = await openThreaded(context);
   const made = await codec.make({ ...request, bytesMax: 2 ** 50 });
   assert.match(made.ok ? "" : made.error.message, /has no room/);
+});
+
+test("files that are written at the same time must fit together", async (context) => {
+  const { codec, directory } = await openThreaded(context);
+  const { bavail, blocks, bsize } = await statfs(directory);
+  const bytesMax = Math.floor(0.4 * (bavail - 0.05 * blocks) * bsize);
+  const slow = new PassThrough();
+  const first = codec.spool(slow, bytesMax);
+  await assert.rejects(codec.spool(Readable.from([base]), bytesMax), { code: "disk-full" });
+  slow.end();
+  (await first)[Symbol.dispose]();
+  using later = await codec.spool(Readable.from([base]), bytesMax);
+  assert.equal(later.size, base.length);
 });

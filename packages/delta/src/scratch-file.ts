@@ -9,15 +9,16 @@ const chunkBytes = 256 * 1024;
 /** A delta only saves time, so it leaves at least this much of the disk to what must be stored. */
 const freeShareMin = 0.05;
 
+/** `reservedBytes` is the most that other temporary files may still take. */
 export async function openScratchFile(
   env: Env,
   directory: string,
-  bytesMax: number,
+  { bytesMax, reservedBytes }: { readonly bytesMax: number; readonly reservedBytes: number },
 ): Promise<FileHandle> {
   await mkdir(directory, { recursive: true });
   const { bavail, blocks, bsize } = await statfs(directory);
   // The caller then stores a copy.
-  if (bavail * bsize - 2 * bytesMax < blocks * bsize * freeShareMin)
+  if (bavail * bsize - reservedBytes - 2 * bytesMax < blocks * bsize * freeShareMin)
     throw new IoError("disk-full", `${directory} has no room for ${bytesMax} temporary bytes`);
   const path = join(directory, `delta-${env.random.uuid()}`);
   const file = await open(path, "wx+", 0o600);

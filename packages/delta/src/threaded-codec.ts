@@ -47,6 +47,18 @@ export function createThreadedCodec(env: Env, options: ThreadedCodecOptions): De
   let bytesPerMs = rebuiltBytesPerMs;
   /** The input of the tasks that run or wait. */
   let pendingBytes = 0;
+  /** The limits of the files that are being written. */
+  let reservedBytes = 0;
+
+  /** The space stays reserved until `writing` is disposed of. */
+  function openReserved(writing: DisposableStack, bytesMax: number): Promise<FileHandle> {
+    const opening = openScratchFile(env, directory, { bytesMax, reservedBytes });
+    reservedBytes += bytesMax;
+    writing.defer(() => {
+      reservedBytes -= bytesMax;
+    });
+    return opening;
+  }
 
   function takeThread(): Worker {
     for (const [worker, timer] of idle) {
@@ -96,9 +108,10 @@ export function createThreadedCodec(env: Env, options: ThreadedCodecOptions): De
 
   async function runToFile(task: Task, signal: AbortSignal): Promise<DeltaResult> {
     await permits.acquire(1, { signal });
+    using writing = new DisposableStack();
     let file: FileHandle | null = null;
     try {
-      file = await openScratchFile(env, directory, outputBytesMax(task));
+      file = await openReserved(writing, outputBytesMax(task));
       const done = await runInThread({ task, output: file.fd }, signal);
       if (!done.ok) return done;
       const scratch = scratchIn(file, done.value);
@@ -128,7 +141,8 @@ export function createThreadedCodec(env: Env, options: ThreadedCodecOptions): De
 
   return {
     async spool(chunks, bytesMax) {
-      const file = await openScratchFile(env, directory, bytesMax);
+      using writing = new DisposableStack();
+      const file = await openReserved(writing, bytesMax);
       try {
         await file.writeFile(limited(chunks, bytesMax));
         return scratchIn(file, (await file.stat()).size);
