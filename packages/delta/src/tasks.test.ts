@@ -162,6 +162,17 @@ test("a wrong base or size is refused, and no more than the size is written", ()
   assert.equal(run({ type: "make", base: tooLarge, target, bytesMax: 1 }).code, "too-large");
 });
 
+test("a defect is thrown, and not reported as a lack of resources", () => {
+  const blob = Buffer.from("blob");
+  const write = (): never => {
+    throw new TypeError("a defect");
+  };
+  assert.throws(
+    () => runTask({ type: "make", base: blob, target: blob, bytesMax: 99 }, write),
+    TypeError,
+  );
+});
+
 /** Returns a delta of one frame with these columns. */
 function deltaOf(columns: readonly Uint8Array[]): Buffer {
   const compressed = columns.map((each) => zstdCompressSync(each));

@@ -57,7 +57,7 @@ export function runTask(task: Task, write: Write): Result<number, DeltaFailure> 
     return ok(size);
   } catch (error) {
     const code = errorCode(error);
-    if (code === undefined) throw error;
+    if (code === null) throw error;
     const isOfInput = code === "too-large" || code === "corrupt";
     return err({ code: isOfInput ? code : "unavailable", message: errorMessage(error) });
   }

@@ -67,7 +67,8 @@ export function createThreadedCodec(env: Env, options: ThreadedCodecOptions): De
       worker.ref();
       return worker;
     }
-    return new Worker(new URL("./worker.js", import.meta.url));
+    // An error may arrive after an abort, when the task no longer listens.
+    return new Worker(new URL("./worker.js", import.meta.url)).on("error", () => {});
   }
 
   function rest(worker: Worker): void {

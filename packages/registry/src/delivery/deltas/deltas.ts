@@ -89,7 +89,7 @@ export async function openDeltas(
         return rebuilt.ok ? rebuilt.value : failed(rebuilt.error.message);
       } catch (error) {
         const code = errorCode(error);
-        if (code === undefined || code === "aborted" || code === "stalled") throw error;
+        if (code === null || code === "aborted" || code === "stalled") throw error;
         return failed(errorMessage(error));
       } finally {
         rebuilds--;
