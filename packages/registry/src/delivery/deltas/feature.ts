@@ -30,8 +30,12 @@ export function createDeltasFeature(
       findBases: async (reader, blob, isShown) => (await load()).findBases(reader, blob, isShown),
       get: async (pair, waitMs) => (await load()).get(pair, waitMs),
       rebuild: async (request) => (await load()).rebuild(request),
+      // A failure to load is reported to the requests for deltas.
       notePush: (repository, manifest) =>
-        void loaded?.then((deltas) => deltas.notePush(repository, manifest)),
+        void loaded?.then(
+          (deltas) => deltas.notePush(repository, manifest),
+          () => {},
+        ),
     },
     close: async () => (await loaded)?.close(),
   };
