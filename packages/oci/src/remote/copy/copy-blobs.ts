@@ -132,6 +132,7 @@ async function pushBlob(
     const deltaBytes = await orWholeBlob(copyDelta(copying, blob, signal), signal);
     if (deltaBytes !== null && (await isPresent(copying.target, blob, signal))) {
       copying.observer.moved(blob, blob.size);
+      mounts?.add(blob.digest);
       return ok({ outcome: "copied", savedBytes: blob.size - deltaBytes });
     }
   }

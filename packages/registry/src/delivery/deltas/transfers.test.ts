@@ -2,8 +2,13 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import type { Tag } from "@sampan/oci/model";
-import { copyArtifact, DeltaLink, type RemoteRepository } from "@sampan/oci/remote";
+import type { RepositoryName, Tag } from "@sampan/oci/model";
+import {
+  copyArtifact,
+  createMountCache,
+  DeltaLink,
+  type RemoteRepository,
+} from "@sampan/oci/remote";
 import {
   admin,
   type DeltaWorld,
@@ -73,6 +78,23 @@ test("a copy sends a delta over a slow link", async (t) => {
   assert.ok((await copy(far, near, slowLink(far))) > 0.9 * v2.layer.bytes.length);
   assert.equal(readsOf(far, v2), 0);
   await assertPulls(near.repository(name), "2", v2);
+});
+
+test("a layer that was rebuilt is mounted by the copy to another repository", async (t) => {
+  const { far, near } = await openPair(t);
+  const [cache, reference, link] = [createMountCache(), referenceOf("2"), slowLink(far)];
+  const source = { repository: far.repository(name), reference, signal: undefined };
+  for (const to of [name, "library/other"]) {
+    const mounts = cache.forRepository(to as RepositoryName);
+    const copied = await copyArtifact(
+      { ...source, platform: null, referrers: false },
+      { repository: near.repository(to), reference, mountFrom: null, blobsAtOnce: 2, link, mounts },
+      { planned() {}, moved() {}, finished() {} },
+    );
+    assert.ok(copied.ok);
+  }
+  assert.equal(readsOf(far, v2), 0);
+  await assertPulls(near.repository("library/other"), "2", v2);
 });
 
 test("a copy stops asking for deltas once it has measured a fast link", async (t) => {
