@@ -19,6 +19,8 @@ export interface Rebuild {
   readonly delta: AsyncIterable<Uint8Array>;
   readonly digest: Digest;
   readonly size: number;
+  /** The longest wait for other rebuilds to end. By default there is no limit. */
+  readonly waitMs?: number;
   readonly signal?: AbortSignal;
 }
 

@@ -47,18 +47,27 @@ export function createCoder(
     return held.use(await codec.spool(streamBlobBody(body, budget), size)).content;
   }
 
-  function inTurn(
+  async function inTurn(
     turns: Semaphore,
     work: (held: AsyncDisposableStack) => Promise<DeltaResult>,
+    waitMs?: number,
   ): Promise<DeltaResult> {
-    return turns.run(1, async () => {
-      if (closed.aborted) throw new IoError("closed", "the registry is stopping");
-      const grant = budget.tryTake(threadBytes, budgetShareMax);
-      if (grant === null) return err({ code: "unavailable", message: "the memory is in use" });
-      await using held = new AsyncDisposableStack();
-      held.defer(() => grant.release());
-      return await work(held);
-    });
+    const late = new AbortController();
+    const timer = waitMs === undefined ? null : env.clock.timer(waitMs, () => late.abort());
+    try {
+      await turns.acquire(1, { signal: late.signal });
+    } catch {
+      return err({ code: "unavailable", message: "the thread is busy with other layers" });
+    } finally {
+      timer?.cancel();
+    }
+    await using held = new AsyncDisposableStack();
+    held.defer(() => turns.release());
+    if (closed.aborted) throw new IoError("closed", "the registry is stopping");
+    const grant = budget.tryTake(threadBytes, budgetShareMax);
+    if (grant === null) return err({ code: "unavailable", message: "the memory is in use" });
+    held.defer(() => grant.release());
+    return await work(held);
   }
 
   return {
@@ -71,12 +80,13 @@ export function createCoder(
         const target = await contentOf(held, pair.target);
         return await codec.make({ base, target, bytesMax: deltaBytesMax(pair.target.bytes) });
       }),
-    async rebuild({ digest, size, signal, ...request }) {
+    async rebuild({ digest, size, signal, waitMs, ...request }) {
       using delta = await codec.spool(request.delta, deltaBytesMax(size));
-      return await inTurn(rebuilding, async (held) => {
+      const apply = async (held: AsyncDisposableStack): Promise<DeltaResult> => {
         const base = await contentOf(held, request.base);
         return await codec.apply({ base, delta: delta.content, digest, size }, signal);
-      });
+      };
+      return await inTurn(rebuilding, apply, waitMs);
     },
   };
 }

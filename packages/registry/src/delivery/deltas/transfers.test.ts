@@ -206,6 +206,21 @@ test("a proxy cache downloads the whole layer if the delta is wrong", async (t) 
   assert.equal(readsOf(far, v2), 1);
 });
 
+test("a proxy cache downloads the whole layer if another rebuild takes long", async (t) => {
+  const { far, near, cache } = await openCache(t);
+  const [hasBegun, mayEnd] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  near.hooks.beforeApply = () => {
+    hasBegun.resolve();
+    return mayEnd.promise;
+  };
+  await push(far.repository(name), "3", v3);
+  const copying = copy(far, near, slowLink(far), "3");
+  await hasBegun.promise;
+  await assertPulls(cache, "2", v2).finally(mayEnd.resolve);
+  assert.equal(readsOf(far, v2), 1);
+  assert.ok((await copying) > 0);
+});
+
 test("a proxy cache sends its client the first bytes while a layer is rebuilt", async (t) => {
   const { near, cache } = await openCache(t);
   const hasBytes = Promise.withResolvers<void>();

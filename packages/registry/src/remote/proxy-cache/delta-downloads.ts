@@ -78,7 +78,8 @@ export async function downloadAsDelta(
     const base = await findBase(pair.base);
     const delta = base && (await openDelta(route, pair));
     if (!delta) return null;
-    const request = { base, delta: carry(delta), digest, size: pair.size, signal };
+    const waitMs = Math.max(link.savedMs(pair.size, delta.bytes), 0);
+    const request = { base, delta: carry(delta), digest, size: pair.size, waitMs, signal };
     const rebuilt = await deltas.rebuild(request).finally(() => delta.discard());
     if (rebuilt !== null) download.onSaved(pair.size - delta.bytes);
     return rebuilt;
