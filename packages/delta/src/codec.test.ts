@@ -107,3 +107,15 @@ test("files that are written at the same time must fit together", async (context
   using later = await codec.spool(Readable.from([base]), bytesMax);
   assert.equal(later.size, base.length);
 });
+
+test("temporary files leave the smaller of the reserve's share and size free", async (context) => {
+  const { directory } = await openThreaded(context);
+  const spool = (bytes: number) =>
+    createThreadedCodec(env, { directory, reserve: { share: 1, bytes } }).spool(
+      Readable.from([base]),
+      base.length,
+    );
+  await assert.rejects(spool(Number.POSITIVE_INFINITY), { code: "disk-full" });
+  using copy = await spool(1);
+  assert.equal(copy.size, base.length);
+});

@@ -6,19 +6,31 @@ import { type Env, IoError } from "@sampan/env";
 import type { Scratch } from "./codec.ts";
 
 const chunkBytes = 256 * 1024;
-/** A delta only saves time, so it leaves at least this much of the disk to what must be stored. */
-const freeShareMin = 0.05;
+
+/** A delta only saves time, so it leaves the smaller of a share of the disk and a size free. */
+export interface DiskReserve {
+  readonly share: number;
+  readonly bytes: number;
+}
+
+export interface ScratchSpace {
+  /** It is created on first use. */
+  readonly directory: string;
+  /** Default: 5% of the disk. */
+  readonly reserve?: DiskReserve | undefined;
+}
 
 /** `reservedBytes` is the most that other temporary files may still take. */
 export async function openScratchFile(
   env: Env,
-  directory: string,
+  { directory, reserve = { share: 0.05, bytes: Number.POSITIVE_INFINITY } }: ScratchSpace,
   { bytesMax, reservedBytes }: { readonly bytesMax: number; readonly reservedBytes: number },
 ): Promise<FileHandle> {
   await mkdir(directory, { recursive: true });
   const { bavail, blocks, bsize } = await statfs(directory);
+  const freeBytesMin = Math.min(blocks * bsize * reserve.share, reserve.bytes);
   // The caller then stores a copy.
-  if (bavail * bsize - reservedBytes - 2 * bytesMax < blocks * bsize * freeShareMin)
+  if (bavail * bsize - reservedBytes - 2 * bytesMax < freeBytesMin)
     throw new IoError("disk-full", `${directory} has no room for ${bytesMax} temporary bytes`);
   const path = join(directory, `delta-${env.random.uuid()}`);
   const file = await open(path, "wx+", 0o600);

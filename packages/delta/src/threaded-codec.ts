@@ -16,13 +16,11 @@ import {
 import { Semaphore } from "@sampan/env/async";
 import { rebuiltBytesPerMs } from "./choice.core.ts";
 import { type DeltaCodec, type DeltaResult, limited } from "./codec.ts";
-import { openScratchFile, scratchIn } from "./scratch-file.ts";
+import { openScratchFile, type ScratchSpace, scratchIn } from "./scratch-file.ts";
 import { type DeltaFailure, inputBytes, outputBytesMax, type Task } from "./tasks.ts";
 import type { WorkerRequest } from "./worker.ts";
 
-export interface ThreadedCodecOptions {
-  /** For temporary files. It is created on first use. */
-  readonly directory: string;
+export interface ThreadedCodecOptions extends ScratchSpace {
   /** By default, half the cores and at most four. Each needs up to 150 MB. */
   readonly threadsMax?: number | undefined;
 }
@@ -37,7 +35,7 @@ const measuredBytesMin = 8 * 1024 * 1024;
 const startMs = 50;
 
 export function createThreadedCodec(env: Env, options: ThreadedCodecOptions): DeltaCodec {
-  const { directory, threadsMax = Math.min(4, Math.ceil(availableParallelism() / 2)) } = options;
+  const { threadsMax = Math.min(4, Math.ceil(availableParallelism() / 2)) } = options;
   const permits = new Semaphore(threadsMax, {
     queue: { max: queuedMax, error: () => new Error("too many deltas are waiting") },
   });
@@ -52,7 +50,7 @@ export function createThreadedCodec(env: Env, options: ThreadedCodecOptions): De
 
   /** The space stays reserved until `writing` is disposed of. */
   function openReserved(writing: DisposableStack, bytesMax: number): Promise<FileHandle> {
-    const opening = openScratchFile(env, directory, { bytesMax, reservedBytes });
+    const opening = openScratchFile(env, options, { bytesMax, reservedBytes });
     reservedBytes += bytesMax;
     writing.defer(() => {
       reservedBytes -= bytesMax;

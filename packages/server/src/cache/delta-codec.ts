@@ -3,16 +3,16 @@
 import type { DeltaCodec } from "@sampan/delta";
 import type { Env } from "@sampan/env";
 import { memoryBudget } from "@sampan/env/memory";
-import type { LoadCodec } from "@sampan/p2p/pieces";
+import type { DiskReserve, LoadCodec } from "@sampan/p2p/pieces";
 import type { Closers } from "../closers.ts";
 
 /** A thread needs up to 150 MB that the budget does not count, so each gets this much of it. */
 const budgetBytesPerThread = 256 * 1024 * 1024;
 
-/** Returns undefined if the process has too little memory. `directory` is for temporary files. */
+/** Returns undefined if the process has too little memory. Temporary files leave the cache's reserve free too. */
 export function lazyDeltaCodec(
   env: Env,
-  directory: string,
+  space: { readonly directory: string; readonly reserve: DiskReserve },
   closers: Closers,
 ): LoadCodec | undefined {
   const { bytes, isSmall } = memoryBudget(env);
@@ -22,7 +22,7 @@ export function lazyDeltaCodec(
   closers.add("delta threads", async () => (await codec)?.close());
   return () => {
     codec ??= import("@sampan/delta").then(({ createThreadedCodec }) =>
-      createThreadedCodec(env, { directory, threadsMax }),
+      createThreadedCodec(env, { ...space, threadsMax }),
     );
     return codec;
   };

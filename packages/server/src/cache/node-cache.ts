@@ -101,7 +101,7 @@ export async function openNodeCache(
     publicContent,
     privateContent,
     unsentPulls,
-    loadCodec: lazyDeltaCodec(env, directory, closers),
+    loadCodec: lazyDeltaCodec(env, { directory, reserve }, closers),
     async removeCached(digests, signal) {
       const wanted = new Set(digests);
       for (const digest of wanted) await requestRemoval(directory, digest);
