@@ -4,6 +4,7 @@
 // Memory bound: the mesh gets an offer only while less than `arrivingBytesMax` is requested or
 // waiting to be stored, and an offer yields one piece or run.
 
+import { LinkMeter } from "@sampan/delta/choice";
 import { assert, type Clock, type Counter, type Env, type Timer } from "@sampan/env";
 import { RateLimiter } from "@sampan/env/async";
 import {
@@ -33,6 +34,8 @@ export const arrivingBytesMax = 64 * 1024 * 1024;
 const waitingMax = 1_000;
 /** Above this speed, 320 Mbit/s, the network delivers a piece sooner than a CPU compresses it. */
 const compressedBytesPerMsMax = 40_000;
+/** A smaller blob shows the delay of the link, and not its speed. */
+const measuredBytesMin = 1024 * 1024;
 
 export interface PieceRequestsDeps extends Omit<InboundStreamsDeps, "onClosed"> {
   readonly buffers: BufferPool;
@@ -47,6 +50,8 @@ interface OpenRun {
   readonly receiver: Receiver;
   readonly bytes: number;
   readonly memory: MemoryGrant;
+  /** Null if the run says little about the time that a whole layer takes. */
+  readonly transfer: ReturnType<LinkMeter["begin"]> | null;
   /** The pieces that have neither arrived nor been cancelled. */
   readonly expected: Map<PieceIndex, PieceRequest>;
   readonly arrived: ReceivedPiece[];
@@ -62,6 +67,8 @@ export class PieceRequests {
   readonly #open = new Set<OpenRun>();
   readonly #waiting: (() => void)[] = [];
   readonly #speed = new DownloadSpeed();
+  /** It counts from the request. `#speed` counts from a piece's first byte, so bursts make it too high. */
+  readonly #link: LinkMeter;
   /** Bytes requested but not yet stored. */
   #bytes = 0;
   #timer: Timer | null = null;
@@ -69,6 +76,7 @@ export class PieceRequests {
   constructor(env: Env, deps: PieceRequestsDeps) {
     this.#clock = env.clock;
     this.#deps = deps;
+    this.#link = new LinkMeter(env.clock);
     this.#limit = new RateLimiter(env.clock, deps.rate);
     this.#budget = memoryBudget(env);
     this.#arrivedBytes = env.metrics.counter("sampan_pieces_arrived_bytes_total", {
@@ -84,8 +92,8 @@ export class PieceRequests {
   /** The measured speed of arriving pieces, or the rate limit if that is lower. Null if there is neither. */
   get bytesPerMs(): number | null {
     const { rate } = this.#deps;
-    const measured = this.#speed.bytesPerMs;
-    if (measured === 0) return rate === null ? null : rate / 1000;
+    const measured = this.#link.bytesPerMs;
+    if (measured === null) return rate === null ? null : rate / 1000;
     return Math.min(measured, (rate ?? Number.POSITIVE_INFINITY) / 1000);
   }
 
@@ -109,7 +117,17 @@ export class PieceRequests {
     const inbound = this.streams.forRequest(peer, { isFast, mayWait });
     const receiver = inbound ?? this.receiverOf(peer);
     const memory = this.#budget.charge("download", bytes);
-    const run: OpenRun = { session, receiver, bytes, memory, expected: new Map(), arrived: [] };
+    const isMeasured = !swarm.isOnDemand && swarm.held.bytes >= measuredBytesMin;
+    const transfer = isMeasured ? this.#link.begin() : null;
+    const run: OpenRun = {
+      session,
+      receiver,
+      bytes,
+      memory,
+      transfer,
+      expected: new Map(),
+      arrived: [],
+    };
     const received = (piece: ReceivedPiece): void => this.#onReceived(run, piece);
     const pieces = piecesOf({ first, count });
     this.cancel(session, pieces);
@@ -169,6 +187,7 @@ export class PieceRequests {
 
   #onReceived(run: OpenRun, received: ReceivedPiece): void {
     this.#limit.spend(received.content.length);
+    run.transfer?.add(received.content.length);
     run.arrived.push(received);
     this.#settle(run, received.piece);
   }
@@ -178,6 +197,7 @@ export class PieceRequests {
     run.expected.delete(piece);
     if (run.expected.size > 0) return;
     this.#open.delete(run);
+    run.transfer?.[Symbol.dispose]();
     if (run.arrived.length === 0) this.#free(run);
     else void this.#store(run);
   }

@@ -121,6 +121,19 @@ test("a restarted supernode shares the delta in its cache without making it agai
     deepEqual(made, []);
   }));
 
+test("a supernode deletes a delta once it has lost one of its layers", () =>
+  playUpdate(async ({ clock, hub, node }) => {
+    ok((await pull(node, "v2", v2)) < 0.1);
+    const deltas = () => hub.pieces.list().filter(({ digest }) => isDeltaId(digest)).length;
+    await clock.sleep(130_000);
+    equal(deltas(), 1);
+    const base = await hub.pieces.find(computeDigest(v1));
+    base?.forget();
+    base?.release();
+    await clock.sleep(61_000);
+    equal(deltas(), 0);
+  }));
+
 test("an unrelated layer is recognized before any delta is made", () =>
   playUpdate(async ({ made, node }) => {
     equal(await pull(node, "unrelated", unrelated), 1);

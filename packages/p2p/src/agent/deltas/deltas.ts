@@ -157,6 +157,8 @@ export class Deltas {
       timer.cancel();
     }
     this.#outcomes.add(1, { outcome });
+    const { linkBytesPerMs, wanted } = plan;
+    log.debug("considered a delta", { digest: wanted.digest, outcome, linkBytesPerMs });
     return outcome;
   }
 

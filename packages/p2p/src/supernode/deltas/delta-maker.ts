@@ -10,10 +10,11 @@ import type { HeldBlob, PieceStore } from "../../pieces/piece-store.ts";
 import { contentOf, type LoadCodec, storeWhole } from "../../pieces/whole-blobs.ts";
 import { readSwarm } from "../files/segment-reads.ts";
 import type { Swarms } from "../swarms/swarms.ts";
+import { DeltaCleanup } from "./delta-cleanup.ts";
 
 export interface DeltaMakerDeps {
   readonly loadCodec: LoadCodec;
-  readonly pieces: Pick<PieceStore, "find">;
+  readonly pieces: Pick<PieceStore, "find" | "list">;
   readonly swarms: Pick<Swarms, "get" | "close" | "hold">;
 }
 
@@ -40,6 +41,7 @@ export class DeltaMaker {
   readonly #stopped: AbortSignal;
   readonly #jobs = new Map<Digest, Promise<number | null>>();
   readonly #useless: BoundedCache<Digest, true>;
+  readonly #cleanup: DeltaCleanup;
 
   /** `stopped` aborts when the supernode stops. */
   constructor(env: Env, deps: DeltaMakerDeps, stopped: AbortSignal) {
@@ -47,6 +49,7 @@ export class DeltaMaker {
     this.#deps = deps;
     this.#stopped = stopped;
     this.#useless = new BoundedCache({ clock: env.clock, max: uselessMax });
+    this.#cleanup = new DeltaCleanup(env, deps, stopped);
   }
 
   /** Returns true if the delta saves little, or has just failed. */
@@ -82,7 +85,7 @@ export class DeltaMaker {
       if (bytes === null) {
         this.#useless.set(pair.id, true);
         log.debug("a delta would save little", layers);
-      }
+      } else this.#cleanup.watch(pair.id, [layers.base, layers.digest]);
       return bytes;
     } catch (error) {
       if (this.#stopped.aborted) return null;
