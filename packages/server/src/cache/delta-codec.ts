@@ -9,7 +9,7 @@ import type { Closers } from "../closers.ts";
 /** A thread needs up to 150 MB that the budget does not count, so each gets this much of it. */
 const budgetBytesPerThread = 256 * 1024 * 1024;
 
-/** Returns undefined if the process has too little memory. Temporary files leave the cache's reserve free too. */
+/** Returns undefined if the process has too little memory. */
 export function lazyDeltaCodec(
   env: Env,
   space: { readonly directory: string; readonly reserve: DiskReserve },
