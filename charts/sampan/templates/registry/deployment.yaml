@@ -93,6 +93,7 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/sampan}
             - {name: tmp, mountPath: /tmp}
+            - {name: cluster, mountPath: /etc/sampan/cluster, readOnly: true}
             {{- if include "sampan.registry.diskCache" . }}
             - {name: blob-cache, mountPath: /var/cache/sampan}
             {{- end }}
@@ -111,6 +112,9 @@ spec:
           {{- end }}
         - name: tmp
           emptyDir: {}
+        {{- /* A snapshot of the volume or the database in another cluster is noticed by its CA. */}}
+        - name: cluster
+          configMap: {name: kube-root-ca.crt, optional: true}
         {{- if include "sampan.registry.diskCache" . }}
         - name: blob-cache
           emptyDir: {}

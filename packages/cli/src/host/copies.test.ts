@@ -151,16 +151,28 @@ test("copies and moves of a data directory", async (t) => {
   });
 
   // The same directory has the path, inode numbers and creation times of a snapshot.
-  await t.test("a snapshot of a stopped original in another deployment only adds", async () => {
+  async function assertSnapshotAdds(note: string, settings: Record<string, string>): Promise<void> {
     const before = await digestAt(replica, "stable");
-    const snapshot = await start("production", { SAMPAN_DEPLOYMENT_NAME: "staging" });
-    await push(snapshot, "stable", "snapshot");
-    await replicate(snapshot, "after-snapshot");
+    const started = await start("production", settings);
+    const snapshot = { ...started, url: `http://${addresses.get("production")}` };
+    await push(snapshot, "stable", note);
+    await replicate(snapshot, `after-${note}`);
     assert.equal(await digestAt(replica, "stable"), before);
     assert.match((await backUp(snapshot)).err, /no old backups were removed: on hold/);
     assert.match((await command(snapshot, "doctor")).out, /new storage location.*store connect/s);
+    assert.equal((await command(snapshot, "store", "connect", "--yes")).code, 0);
+    await replicate(snapshot, "stable", `confirmed-${note}`);
     await snapshot.stop();
-  });
+  }
+  const staging = { SAMPAN_DEPLOYMENT_NAME: "staging", SAMPAN_EXTERNAL_URL: "https://a.test" };
+
+  await t.test("a snapshot of a stopped original in another deployment only adds", () =>
+    assertSnapshotAdds("deployment", staging),
+  );
+
+  await t.test("a snapshot of a stopped original with another public host only adds", () =>
+    assertSnapshotAdds("host", { ...staging, SAMPAN_EXTERNAL_URL: "https://b.test" }),
+  );
 
   await t.test("a restore that was confirmed at once overwrites", async () => {
     const replacement = await start("replacement");

@@ -247,6 +247,7 @@ export {
   copyRecord,
   isCertain,
   type KnownLocation,
+  type Marks,
   readCopy,
   readVerdict,
 } from "./meta/copy.ts";

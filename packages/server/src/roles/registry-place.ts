@@ -2,6 +2,7 @@
 
 import { hostname, networkInterfaces } from "node:os";
 import type { Arrival } from "@sampan/registry";
+import { placeOf } from "@sampan/registry/meta";
 import { type Config, localUrl, schemeOf } from "../config/config.ts";
 import { locateStore } from "../storage/fingerprints.ts";
 import type { Records } from "../storage/records.ts";
@@ -10,11 +11,13 @@ import type { Records } from "../storage/records.ts";
 const addressesMax = 3;
 
 export async function describePlace(config: Config, records: Records): Promise<Arrival> {
-  const { store, deployment, fingerprint, isShared } = await locateStore(records, config);
+  const location = await locateStore(records, config);
+  const { fingerprint, isShared } = location;
+  const { externalUrl } = config;
   const urls = hostsOf(config).map((host) =>
     localUrl({ ...config.listen, host }, schemeOf(config)),
   );
-  const place = { host: hostname(), store, deployment, urls, externalUrl: config.externalUrl };
+  const place = placeOf(location, { host: hostname(), urls, externalUrl });
   return { place, fingerprint, isShared };
 }
 

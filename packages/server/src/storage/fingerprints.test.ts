@@ -2,9 +2,11 @@
 
 import { equal } from "node:assert/strict";
 import { mkdir, symlink, writeFile } from "node:fs/promises";
+import { hostname } from "node:os";
 import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { isAt, type StoreLocation } from "@sampan/registry/meta";
+import { isAt, locationOf, placeOf, type StoreLocation } from "@sampan/registry/meta";
+import type { Config } from "../config/config.ts";
 import { locateStore } from "./fingerprints.ts";
 import type { Records } from "./records.ts";
 import { createWorld } from "./testing/claim-world.ts";
@@ -14,6 +16,8 @@ type Files = Readonly<Record<string, string>>;
 interface Start {
   readonly name?: string;
   readonly database?: string;
+  readonly url?: string;
+  readonly bucket?: string;
 }
 
 function card(name: string, address: string, assignType = "0"): Files {
@@ -31,8 +35,8 @@ function usbCard(address: string): Files {
 
 /** Returns true if a start at `now` finds the store where the start at `before` has left it. */
 function stays(before: StoreLocation, now: StoreLocation): boolean {
-  const { fingerprint, store, deployment } = before;
-  return isAt({ fingerprint, stores: [store], deployments: deployment }, now);
+  const place = placeOf(before, { host: "before", urls: [], externalUrl: null });
+  return isAt(locationOf(before.fingerprint, [place]), now);
 }
 
 const original = { "etc/machine-id": "1111", ...card("eth0", "52:54:00:00:00:01") };
@@ -44,7 +48,10 @@ async function createMachines(t: TestContext) {
   const { directory } = await world.openDirectory("data");
   // The tests themselves may run in a pod.
   t.mock.property(process, "env", { ...process.env, KUBERNETES_SERVICE_HOST: undefined });
-  return async (files: Files, { name, database }: Start = {}): Promise<StoreLocation> => {
+  return async (
+    files: Files,
+    { name, database, url, bucket }: Start = {},
+  ): Promise<StoreLocation> => {
     const root = world.path(world.env.random.uuid());
     for (const [path, text] of Object.entries(files)) {
       await mkdir(dirname(join(root, path)), { recursive: true });
@@ -53,12 +60,13 @@ async function createMachines(t: TestContext) {
         await mkdir(target, { recursive: true });
         await symlink(target, join(root, path));
       } else {
-        await writeFile(join(root, path), `${text}\n`);
+        await writeFile(join(root, path), `${text.replaceAll("DATA", directory.path)}\n`);
       }
     }
     const shared = { sharedBy: "postgres", database: { address: database } } as Records;
     const records = database === undefined ? { sharedBy: null } : shared;
-    const config = { deploymentName: name ?? null };
+    const blobs = (bucket === undefined ? null : { bucket, prefix: "" }) as Config["blobs"];
+    const config = { deploymentName: name ?? null, externalUrl: url ?? null, blobs };
     return await locateStore({ ...records, directory }, config, root);
   };
 }
@@ -126,4 +134,108 @@ test("a first name is no move only on the machine where the store last ran", asy
   equal(stays(await on(original), await on(clone, { name: "staging" })), false);
   const container = { ...original, ".dockerenv": "" };
   equal(stays(await on(container), await on(container, { name: "staging" })), false);
+});
+
+/** The files of a container whose data directory is a mount with these fields, on a partition of a disk. */
+function container(mount: string, serial = "vol-1", type = "ext4 /dev/sda1"): Files {
+  return {
+    ".dockerenv": "",
+    "proc/self/mountinfo": `1 0 0:50 / / rw - overlay overlay rw\n2 1 ${mount} DATA rw shared:1 - ${type} rw`,
+    "sys/devices/sda/device/wwid": serial,
+    "sys/devices/sda/sda1/partition": "1",
+    "sys/devices/dm-0/slaves/sda1": "-> sys/devices/sda/sda1",
+    "sys/dev/block/8:1": "-> sys/devices/sda/sda1",
+    "sys/dev/block/8:17": "-> sys/devices/sda/sda1",
+    "sys/dev/block/253:0": "-> sys/devices/dm-0",
+  };
+}
+
+const remote = { database: "postgres://db:5432/sampan" };
+
+test("a container is known by its volume, with an embedded or a remote store", async (t) => {
+  const on = await createMachines(t);
+  for (const store of [{}, remote]) {
+    const before = await on(container("8:1 /volumes/a\\040b/_data"), store);
+    const staysIn = async (files: Files) => stays(before, await on(files, store));
+    equal(await staysIn(container("8:17 /volumes/a\\040b/_data", "vol-1", "ext4 /dev/sdb1")), true);
+    equal(await staysIn(container("253:0 /volumes/a\\040b/_data")), true);
+    equal(await staysIn(container("8:1 /volumes/staging/_data")), false);
+    equal(await staysIn(container("8:1 /volumes/a\\040b/_data", "vol-2")), false);
+    equal(await staysIn(container("253:0 /volumes/a\\040b/_data", "vol-2")), false);
+  }
+  const named = { name: "eu" };
+  const moved = await on(container("8:1 /other", "vol-2"), named);
+  equal(stays(await on(container("8:1 /data"), named), moved), true);
+});
+
+test("a network volume is known by its export, under any name of its server", async (t) => {
+  const on = await createMachines(t);
+  const nfs = (root: string, source: string) => on(container(`0:60 ${root}`, "", `nfs4 ${source}`));
+  const before = await nfs("/", "files.test:/export/production");
+  equal(stays(before, await nfs("/production", "[fd00::1]:/export")), true);
+  equal(stays(before, await nfs("/", "files.test:/export/staging")), false);
+});
+
+test("a pod is known by its cluster and namespace, and not by its disk", async (t) => {
+  const on = await createMachines(t);
+  process.env["KUBERNETES_SERVICE_HOST"] = "kubernetes.test";
+  const pem = (...names: string[]) =>
+    names
+      .map((name) => `-----BEGIN CERTIFICATE-----\n${name}\n-----END CERTIFICATE-----`)
+      .join("\n");
+  const chart = (...names: string[]) =>
+    on({ "etc/sampan/cluster/ca.crt": pem(...names) }, { name: "sampan/sampan" });
+  equal(stays(await chart("old"), await chart("other")), false);
+  equal(stays(await chart("old"), await chart("new", "old")), true);
+  equal(stays(await chart("new", "old"), await chart("new")), true);
+  const account = "var/run/secrets/kubernetes.io/serviceaccount";
+  const pod = (ca: string, namespace: string, serial: string) =>
+    on({
+      ...container("8:1 /", serial),
+      [`${account}/ca.crt`]: pem(ca),
+      [`${account}/namespace`]: namespace,
+    });
+  const before = await pod("old", "production", "node-1");
+  equal(stays(before, await pod("old", "production", "node-2")), true);
+  equal(stays(before, await pod("old", "staging", "node-1")), false);
+  equal(stays(before, await pod("other", "production", "node-1")), false);
+});
+
+test("a clone of a remote store is known by its bucket", async (t) => {
+  const on = await createMachines(t);
+  const before = await on(original, { ...remote, bucket: "images" });
+  equal(stays(before, await on(clone, { ...remote, bucket: "images" })), true);
+  equal(stays(before, await on(clone, { ...remote, bucket: "staging" })), false);
+});
+
+test("another public host is a move, but exposing a registry is not", async (t) => {
+  const on = await createMachines(t);
+  for (const [from, to, expected] of [
+    ["https://registry.test", "https://staging.test", false],
+    ["http://sampan.production.svc", "http://sampan.staging.svc", false],
+    ["http://192.0.2.1:8080", "http://192.0.2.2:8080", false],
+    ["http://registry.test:8080", "https://Registry.test", true],
+    ["http://sampan.production.svc", "https://registry.test", true],
+    ["http://192.0.2.1:8080", "https://registry.test", true],
+    ["http://localhost:8080", "https://registry.test", true],
+    [undefined, "https://registry.test", true],
+  ] as const) {
+    const before = await on(original, from === undefined ? {} : { url: from });
+    equal(stays(before, await on(original, { url: to })), expected, `${from} to ${to}`);
+  }
+});
+
+test("a store of 0.6.0 is known by its host name and its public host", async (t) => {
+  const on = await createMachines(t);
+  const url = "https://registry.test";
+  const isUpgrade = ({ host = hostname(), externalUrl = url }, now: StoreLocation) =>
+    isAt(locationOf(now.fingerprint, [{ host, store: now.store, urls: [], externalUrl }]), now);
+  const [machine, inContainer] = [
+    await on(original, { url }),
+    await on(container("8:1 /"), { url }),
+  ];
+  equal(isUpgrade({}, machine), true);
+  equal(isUpgrade({ host: "another-machine" }, machine), false);
+  equal(isUpgrade({ host: "another-container" }, inContainer), true);
+  equal(isUpgrade({ externalUrl: "https://production.test" }, inContainer), false);
 });

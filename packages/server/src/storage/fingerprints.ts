@@ -2,10 +2,12 @@
 
 import { hash } from "node:crypto";
 import { existsSync } from "node:fs";
-import { readdir, readFile, realpath, stat } from "node:fs/promises";
+import { readdir, realpath, stat } from "node:fs/promises";
+import { hostname } from "node:os";
 import { join } from "node:path";
-import type { StoreLocation } from "@sampan/registry/meta";
+import { marksOfUrl, type StoreLocation } from "@sampan/registry/meta";
 import type { Config } from "../config/config.ts";
+import { isPod, type Marks, markCluster, markVolume, readSystemFile } from "./marks.ts";
 import type { Records } from "./records.ts";
 
 type Identity = Required<Pick<StoreLocation, "deployment" | "recognized">>;
@@ -20,25 +22,39 @@ const containerMarks = [".dockerenv", "run/.containerenv", "run/WSL"];
 /** `root` is the root of the machine's filesystem. */
 export async function locateStore(
   records: Pick<Records, "directory" | "sharedBy" | "fingerprint" | "database">,
-  { deploymentName }: Pick<Config, "deploymentName">,
+  config: Pick<Config, "deploymentName" | "externalUrl" | "blobs">,
   root = "/",
 ): Promise<StoreLocation> {
+  const { deploymentName, blobs } = config;
   const { path } = records.directory;
-  const onMachine = withName(await identifyMachine(root), deploymentName);
+  const machine = await identifyMachine(root);
+  const onMachine = withName(machine, deploymentName);
+  const everywhere = { ...marksOfUrl(config.externalUrl), ...(await markCluster(root)) };
+  // A name says that the machine and its disks may change.
+  const markStorage = async (directory: string): Promise<Marks> =>
+    deploymentName === null ? await markVolume(root, directory) : {};
+  const isOwnMachine = machine !== unidentified && deploymentName === null;
+  const local = isOwnMachine ? { hostName: [hostname()] } : await markStorage(path);
   // A copy of a file has a new creation time. A rename, a new mount or a new device number keeps it.
   const format = await stat(join(path, "FORMAT"), { bigint: true });
   const directory = {
     fingerprint: format.birthtimeNs > 0n ? `created ${format.birthtimeNs}` : `inode ${format.ino}`,
     store: await realpath(path),
     ...onMachine,
+    marks: { ...everywhere, ...local },
   };
   if (records.sharedBy === null) return { ...directory, directory, isShared: false };
   // The members of a cluster change without a move, and its fingerprint is its ID.
   const store = records.database?.address ?? "cluster";
-  // Machines come and go around a store that runs elsewhere.
+  // Machines come and go around a store that runs elsewhere, but its blobs stay where they are.
   const identity = localDatabase.test(store) ? onMachine : withName(unidentified, deploymentName);
+  const ofBlobs =
+    blobs === null
+      ? await markStorage(records.directory.blobs)
+      : { bucket: [`${blobs.bucket}/${blobs.prefix}`] };
+  const marks = { ...everywhere, ...ofBlobs };
   const fingerprint = records.fingerprint ?? records.sharedBy;
-  return { fingerprint, store, ...identity, directory, isShared: true };
+  return { fingerprint, store, ...identity, marks, directory, isShared: true };
 }
 
 /**
@@ -57,15 +73,10 @@ function withName(machine: Identity, name: string | null): Identity {
  * and docks come and go. If this start or the last one had no other card, the machine ID alone decides.
  */
 async function identifyMachine(root: string): Promise<Identity> {
-  const read = (path: string): Promise<string> =>
-    readFile(join(root, path), "utf8").then(
-      (text) => text.trim(),
-      () => "",
-    );
+  const read = (path: string): Promise<string> => readSystemFile(root, path);
   const has = (path: string): boolean => existsSync(join(root, path));
   const machine = await read("etc/machine-id");
-  const isPod = process.env["KUBERNETES_SERVICE_HOST"] !== undefined;
-  if (machine === "" || isPod || containerMarks.some(has)) return unidentified;
+  if (machine === "" || isPod() || containerMarks.some(has)) return unidentified;
   const cards: string[] = [];
   for (const name of await readdir(join(root, "sys/class/net")).catch(() => [])) {
     const card = `sys/class/net/${name}`;

@@ -6,7 +6,7 @@ import { assert, type Env } from "@sampan/env";
 import { createMemoryEngine } from "@sampan/kv/engine/memory";
 import { searchForOriginal } from "@sampan/registry";
 import { createMemoryBlobs } from "@sampan/registry/blobs/memory";
-import { judgeStore, type StoreLocation } from "@sampan/registry/meta";
+import { judgeStore, placeOf, type StoreLocation } from "@sampan/registry/meta";
 import { entriesOf } from "@sampan/registry/meta/invariants";
 import {
   beginRestore,
@@ -34,12 +34,18 @@ interface Kind {
   readonly needsOriginal?: true;
 }
 
-const production: Location = { fingerprint: "database", store: "db", deployment: ["production"] };
+const production: Location = {
+  fingerprint: "database",
+  store: "db",
+  deployment: ["production"],
+  marks: { cluster: ["production"] },
+};
 const kinds: readonly Kind[] = [
   { name: "a backup restored in place", isBackup: true, at: {} },
   { name: "a dump", at: { fingerprint: "another database" } },
   { name: "a snapshot at another address", at: { store: "staging-db" } },
   { name: "a snapshot in another deployment", at: { deployment: ["staging"] } },
+  { name: "a snapshot in another cluster", at: { marks: { cluster: ["staging"] } } },
   { name: "a snapshot at the same location", at: {}, needsOriginal: true },
 ];
 
@@ -119,8 +125,7 @@ async function arrive(
   const store = installation.connect(database);
   const location = { ...at, directory: at, isShared: true };
   await judgeStore(env, store, location, { isDisconnected: false });
-  const { store: address, deployment } = at;
-  const place = { host, store: address, deployment, urls: [`http://${host}`], externalUrl: null };
+  const place = placeOf(location, { host, urls: [`http://${host}`], externalUrl: null });
   const connected = { ...env, network: installation.network(env, host) };
   await searchForOriginal(connected, store, { ...location, place });
 }

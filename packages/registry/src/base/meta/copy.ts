@@ -24,7 +24,12 @@ export interface KnownLocation {
   readonly stores: readonly string[];
   /** The IDs of the deployments that used it. */
   readonly deployments: readonly string[];
+  /** The marks of each of those deployments. */
+  readonly marks?: readonly Marks[];
 }
+
+/** What a start could see of its surroundings, by kind, such as its cluster. The names are stored. */
+export type Marks = Readonly<Record<string, readonly string[]>>;
 
 const unreadable: Copy = { kind: "found" };
 

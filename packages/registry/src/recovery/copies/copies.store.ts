@@ -26,6 +26,8 @@ import {
   afterArrival,
   isKnown,
   type Keys,
+  locationOf,
+  placeOf,
   type Whereabouts,
 } from "./whereabouts.core.ts";
 
@@ -61,9 +63,7 @@ async function findMove(reader: Reader, location: StoreLocation): Promise<KnownL
   const known = await whereabouts.get(reader, null);
   const fingerprint = known?.fingerprint ?? (await findBlobOwnership(reader))?.current?.fingerprint;
   if (fingerprint === undefined) return null;
-  const places = known?.places ?? [];
-  const stores = places.map(({ store }) => store);
-  const from = { fingerprint, stores, deployments: places.flatMap((at) => at.deployment ?? []) };
+  const from = locationOf(fingerprint, known?.places ?? []);
   return isAt(from, location) ? null : from;
 }
 
@@ -90,8 +90,7 @@ export async function judgeStore(
     const { from, before } = found;
     const nowMs = env.clock.now();
     if (from !== null) {
-      const { store, deployment } = location;
-      const place = { host: "", store, deployment, urls: [], externalUrl: null };
+      const place = placeOf(location, { host: "", urls: [], externalUrl: null });
       const known = await whereabouts.get(transaction, null);
       const next = afterArrival(known, { ...location, place }, { fresh: freshKeys(env), nowMs });
       whereabouts.put(transaction, null, next);

@@ -1,6 +1,6 @@
 // Decides whether a store is where it was. A store anywhere else may be a copy.
 
-import type { KnownLocation } from "../../base/index.ts";
+import type { KnownLocation, Marks } from "../../base/index.ts";
 
 /** Where a starting process has found its store. Each part shows a kind of copy that the others miss. */
 export interface Location {
@@ -12,6 +12,8 @@ export interface Location {
   readonly deployment: readonly string[];
   /** The IDs that this deployment may have recorded earlier, if not only those. One match is enough. */
   readonly recognized?: readonly string[];
+  /** Shows a snapshot where the deployment is unknown or has the same name. */
+  readonly marks?: Marks;
 }
 
 export interface StoreLocation extends Location {
@@ -24,11 +26,24 @@ export interface StoreLocation extends Location {
 /** A part that was never recorded matches anything, so that neither an upgrade nor a restore is a move. */
 export function isAt(known: KnownLocation, location: StoreLocation): boolean {
   const matches = (recorded: readonly string[], found: readonly string[]): boolean =>
-    recorded.length === 0 || found.some((each) => recorded.includes(each));
+    recorded.length === 0 || found.length === 0 || found.some((each) => recorded.includes(each));
+  const marksOf = (kind: string): string[] => (known.marks ?? []).flatMap((at) => at[kind] ?? []);
   return [location, location.directory].some(
-    ({ fingerprint, store, deployment, recognized = deployment }) =>
+    ({ fingerprint, store, deployment, recognized = deployment, marks = {} }) =>
       fingerprint === known.fingerprint &&
       matches(known.stores, [store]) &&
-      matches(known.deployments, recognized),
+      matches(known.deployments, recognized) &&
+      Object.entries(marks).every(([kind, found]) => matches(marksOf(kind), found)),
   );
+}
+
+/**
+ * Staging has a public host of its own. Only hosts of one kind are compared, because a new installation
+ * often goes from a Kubernetes Service or an IP address to a DNS name.
+ */
+export function marksOfUrl(externalUrl: string | null): Marks {
+  const host = URL.parse(externalUrl ?? "")?.hostname ?? "localhost";
+  if (/^(?:(?:.*\.)?localhost|127\.[\d.]+|\[::1\])$/.test(host)) return {};
+  if (/^(?:[\d.]+|\[.*\])$/.test(host)) return { publicAddress: [host] };
+  return /\.svc(?:\.|$)/.test(host) ? { service: [host] } : { publicName: [host] };
 }

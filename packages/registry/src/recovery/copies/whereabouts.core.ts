@@ -4,14 +4,16 @@
 // such a key runs on another store, and has stayed where this one has left, so it is the original. The
 // registries of one store read the same key, and never take each other for the original.
 
-import type { StoreLocation } from "./location.core.ts";
+import type { KnownLocation, Marks } from "../../base/index.ts";
+import { marksOfUrl, type StoreLocation } from "./location.core.ts";
 
 /** Where one registry runs. The property names are stored. */
 export interface Place {
   readonly host: string;
   readonly store: string;
-  /** Release 0.6.0 did not record it. */
+  /** Release 0.6.0 recorded neither this nor `marks`. */
   readonly deployment?: readonly string[];
+  readonly marks?: Marks;
   /** The URLs that lead to this process alone. */
   readonly urls: readonly string[];
   readonly externalUrl: string | null;
@@ -57,11 +59,31 @@ const isSame = (a: Place, b: Place): boolean =>
   a.host === b.host &&
   a.store === b.store &&
   a.deployment?.join() === b.deployment?.join() &&
+  JSON.stringify(a.marks) === JSON.stringify(b.marks) &&
   a.externalUrl === b.externalUrl &&
   a.urls.join() === b.urls.join();
 
 export function isKnown(known: Whereabouts | null, { place, fingerprint }: Arrival): boolean {
   return known?.fingerprint === fingerprint && known.places.some((each) => isSame(each, place));
+}
+
+/** The host name is not recorded as a mark: a machine may be renamed, and `deployment` identifies it. */
+export function placeOf(
+  { store, deployment, marks: { hostName: _, ...marks } = {} }: StoreLocation,
+  addresses: Pick<Place, "host" | "urls" | "externalUrl">,
+): Place {
+  return { ...addresses, store, deployment, marks };
+}
+
+export function locationOf(fingerprint: string, places: readonly Place[]): KnownLocation {
+  return {
+    fingerprint,
+    stores: places.map(({ store }) => store),
+    deployments: places.flatMap(({ deployment }) => deployment ?? []),
+    marks: places.map(
+      ({ marks, host, externalUrl }) => marks ?? { hostName: [host], ...marksOfUrl(externalUrl) },
+    ),
+  };
 }
 
 /** Returns the record after a change. */
