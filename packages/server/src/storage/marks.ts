@@ -11,7 +11,7 @@ export type Marks = Required<StoreLocation>["marks"];
 const serviceAccount = "var/run/secrets/kubernetes.io/serviceaccount";
 /** The chart's pods have no service account token, so it mounts the CA here. */
 const chartCa = "etc/sampan/cluster/ca.crt";
-/** The source of such a mount names the export or the data set. Other sources are device names, which change. */
+/** The source of such a mount names the export or the data set. A device name would not be stable. */
 const namedBySource = /^(?:nfs4?|ceph|cifs|smb3|zfs)$/;
 const serialFiles = ["wwid", "device/wwid", "serial"];
 

@@ -1,5 +1,5 @@
 // Looks for a running original after a start at a new address. It guards only a disk snapshot whose whole
-// location is the original's, such as a clone of a remote database under the same name. That looks like a restart.
+// location is the original's, such as a clone of a remote database. That looks like a restart.
 
 import { type Env, errorCode, errorMessage } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
