@@ -18,10 +18,21 @@ export const apkDetector: Detector = {
 function parseApkDatabase(text: string, notes: FileNotes): Package[] {
   const packages = createPackageList();
   const fields = new Map<string, string>();
+  // `R` names a file in the directory of the last `F`, and a `Z` after it has the file's checksum. That is
+  // `Q1` and SHA-1 in base64. apk 3 uses the same prefix for the start of a SHA-256.
+  const endFile = () => {
+    const [owner, name] = [fields.get("P"), fields.get("R")];
+    const [, base64] = /^Q[12](.*)/.exec(fields.get("Z") ?? "") ?? [];
+    const checksum = base64 === undefined ? undefined : Buffer.from(base64, "base64");
+    if (owner && name) notes.addOwnedFile(owner, `${fields.get("F") ?? ""}/${name}`, checksum);
+    fields.delete("R");
+    fields.delete("Z");
+  };
   const endPackage = () => {
     if (fields.size === 0) return;
     const name = fields.get("P");
     if (!name) throw new ScanError("an entry has no package name");
+    endFile();
     const origin = fields.get("o");
     const checksum = fields.get("C") ?? "";
     packages.add({
@@ -40,12 +51,10 @@ function parseApkDatabase(text: string, notes: FileNotes): Package[] {
     fields.clear();
   };
   for (const [number, line] of numberedLines(text)) {
+    if (line.startsWith("R:") || line.startsWith("F:")) endFile();
     if (line.trim() === "") endPackage();
     else if (/^[A-Za-z]:/.test(line)) fields.set(line.charAt(0), line.slice(2).trim());
     else throw new ScanError(`line ${number} is not a field`);
-    // `R` names a file in the directory of the last `F`.
-    const owner = line.startsWith("R:") && fields.get("P");
-    if (owner) notes.addOwnedFile(owner, `${fields.get("F") ?? ""}/${fields.get("R")}`);
   }
   endPackage();
   return packages.toArray();

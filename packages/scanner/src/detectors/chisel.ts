@@ -37,6 +37,8 @@ export const chiselDetector: Detector = {
   async parse(file, content, notes) {
     const list = createPackageList();
     const unknown: string[] = [];
+    const contents: (readonly [owner: string, path: string])[] = [];
+    const checksums = new Map<string, Buffer>();
     for (const [number, line] of numberedLines(await expand(content.read(0, file.size)))) {
       if (line.trim() === "") continue;
       const entry = parseJson(line);
@@ -44,7 +46,11 @@ export const chiselDetector: Detector = {
       const { kind, name, version, arch, sha256, slice, path } = entry;
       if (kind === "content" && typeof slice === "string" && typeof path === "string") {
         // A slice is named PACKAGE_SLICE.
-        notes.addOwnedFile(slice.split("_", 1).join(), path);
+        contents.push([slice.split("_", 1).join(), path]);
+      } else if (kind === "path" && typeof path === "string") {
+        // A slice's script may have changed the file after it was unpacked.
+        const checksum = entry["final_sha256"] ?? sha256;
+        if (typeof checksum === "string") checksums.set(path, Buffer.from(checksum, "hex"));
       } else if (kind === "package") {
         if (typeof name !== "string" || typeof version !== "string") {
           throw new ScanError(`the package in line ${number} has no name or no version`);
@@ -62,6 +68,7 @@ export const chiselDetector: Detector = {
         if (source === undefined) unknown.push(name);
       }
     }
+    for (const [owner, path] of contents) notes.addOwnedFile(owner, path, checksums.get(path));
     if (unknown.length > 0) {
       const further = unknown.splice(namesShownMax).length;
       const names = unknown.join(", ") + (further > 0 ? ` and ${further} more` : "");

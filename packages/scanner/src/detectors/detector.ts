@@ -29,8 +29,8 @@ export interface Detector {
 
 /** Receives what a file states besides its own packages. */
 export interface FileNotes {
-  /** Records that the system package `owner` installed the file at `path`. */
-  addOwnedFile(owner: string, path: string): void;
+  /** Records that the system package `owner` installed a file. The checksum is MD5, SHA-1 or SHA-256. */
+  addOwnedFile(owner: string, path: string, checksum?: Buffer): void;
   addDetails(details: PackageDetails): void;
   setBuild(build: BuildInformation): void;
   /** Records that a part of the file could not be examined. The message is shown as it is. */

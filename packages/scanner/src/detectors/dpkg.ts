@@ -8,7 +8,7 @@ import { createPackageList, MiB, type PackageFields } from "./parsing.ts";
 
 const statusPath = "var/lib/dpkg/status";
 const fileListPath =
-  /^var\/lib\/dpkg\/(?:info\/([^/:]+)(?::[^/]+)?\.list|status\.d\/([^/]+)\.md5sums)$/;
+  /^var\/lib\/dpkg\/(?:info\/([^/:]+)(?::[^/]+)?\.(?:list|md5sums)|status\.d\/([^/]+)\.md5sums)$/;
 const fieldsMax = 1_000;
 /** In these states none of the package's programs are on disk. */
 const removedStates = /\s(not-installed|config-files)$/;
@@ -22,7 +22,10 @@ export const dpkgDetector: Detector = {
   parse: async (file, content) => parseDpkgStatus(content.read(0, file.size).toString()),
 };
 
-/** dpkg lists the files of a package in `NAME[:ARCH].list`. Distroless images have only checksums. */
+/**
+ * dpkg lists the files of a package in `NAME[:ARCH].list`, and their checksums in `NAME[:ARCH].md5sums`.
+ * Distroless images have only the checksums.
+ */
 export const dpkgFileListDetector: Detector = {
   name: "dpkg file list",
   maxBytes: 32 * MiB,
@@ -31,7 +34,9 @@ export const dpkgFileListDetector: Detector = {
   async parse(file, content, notes) {
     const [, listed, distroless = ""] = fileListPath.exec(file.path) ?? [];
     for (const [, line] of numberedLines(content.read(0, file.size).toString())) {
-      notes.addOwnedFile(listed ?? distroless, line.replace(/^[0-9a-f]{32} [ *]?/, ""));
+      const [prefix = "", md5] = /^([0-9a-f]{32}) [ *]?/.exec(line) ?? [];
+      const checksum = md5 === undefined ? undefined : Buffer.from(md5, "hex");
+      notes.addOwnedFile(listed ?? distroless, line.slice(prefix.length), checksum);
     }
     return [];
   },

@@ -4,7 +4,7 @@ import type { BuildInformation, PackageDetails } from "../detectors/detector.ts"
 import type { Distribution, Package } from "../model.ts";
 
 /** Raise this when a detector or the format changes, so that stored layers are indexed again. */
-export const indexVersion = 4;
+export const indexVersion = 5;
 
 export interface LayerIndex {
   readonly version: number;
@@ -17,8 +17,10 @@ export interface LayerIndex {
 export interface IndexedFile {
   readonly path: string;
   readonly packages?: readonly Package[];
-  /** Maps the name of a system package to the hashes of its files. See owned-files.ts. */
-  readonly owns?: readonly (readonly [owner: string, hashes: string])[];
+  /** Maps the name of a system package to its files' path hashes and checksums. See owned-files.ts. */
+  readonly owns?: readonly (readonly [owner: string, hashes: string, checksums?: string])[];
+  /** Present if a system package could own the file, and it was read in full. See checksums.ts. */
+  readonly checksums?: readonly string[];
   readonly details?: readonly PackageDetails[];
   readonly build?: BuildInformation;
   /** Why the file, or a part of it, was skipped. */

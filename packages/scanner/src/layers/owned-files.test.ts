@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
+import { hash } from "node:crypto";
 import { test } from "node:test";
+import { zstdCompressSync } from "node:zlib";
 import { dpkgStatus, osRelease } from "../testing/layers.ts";
 import { rpmHeader, rpmSqlite } from "../testing/rpm.ts";
 import { type Entries, indexOf, inventoryOf, tarLayer } from "../testing/tar-layer.ts";
@@ -35,7 +37,7 @@ test("each kind of package database names the owner of a file", async () => {
     { ...status("py-six"), ...list(path) },
     {
       "var/lib/dpkg/status.d/py-six": "Package: py-six\nVersion: 1\n",
-      "var/lib/dpkg/status.d/py-six.md5sums": `${"0".repeat(32)}  ${path}\n`,
+      "var/lib/dpkg/status.d/py-six.md5sums": `${hash("md5", six())}  ${path}\n`,
     },
     {
       "lib/apk/db/installed": `P:other\nV:1\n\nP:py-six\nV:1\nF:${directory}\nR:a\nR:six.egg-info\n`,
@@ -47,6 +49,53 @@ test("each kind of package database names the owner of a file", async () => {
     assert.deepEqual(await owners({ ...files, ...database }), ["py-six", undefined]);
     assert.deepEqual(await owners(files, database, { other: "" }), ["py-six", undefined]);
   }
+});
+
+test("a file that the layer of its package overwrote has no owner", async () => {
+  const md5sums = `${hash("md5", six())}  ${path}\n`;
+  const apk = (algorithm: string) =>
+    `P:py-six\nV:1\nF:usr/lib/python3/site-packages\nR:six.egg-info\na:0:0:644\n` +
+    `Z:Q1${hash(algorithm, six(), "base64")}\nR:other\n`;
+  const rpm = (digest: string, algorithm?: number) =>
+    rpmHeader({
+      1000: "py-six",
+      1001: "1",
+      1002: "1",
+      1035: digest,
+      1116: 0,
+      1117: "six.egg-info",
+      1118: "/usr/lib/python3/site-packages/",
+      ...(algorithm !== undefined && { 5011: algorithm }),
+    });
+  const rpms = async (...headers: Buffer[]) => ({
+    "var/lib/rpm/rpmdb.sqlite": await rpmSqlite(headers),
+  });
+  const chisel = [
+    { kind: "content", slice: "py-six_libs", path: `/${path}` },
+    { kind: "package", name: "py-six", version: "1" },
+    { kind: "path", path: `/${path}`, sha256: "00", final_sha256: hash("sha256", six()) },
+  ].map((entry) => JSON.stringify(entry));
+  const databases: Record<string, Entries> = {
+    dpkg: { ...status("py-six"), ...list(path), "var/lib/dpkg/info/py-six:amd64.md5sums": md5sums },
+    distroless: {
+      "var/lib/dpkg/status.d/py-six": "Package: py-six\nVersion: 1\n",
+      "var/lib/dpkg/status.d/py-six.md5sums": md5sums,
+    },
+    apk: { "lib/apk/db/installed": apk("sha1") },
+    "apk 3": { "lib/apk/db/installed": apk("sha256") },
+    "old rpm": await rpms(rpm(hash("md5", six()))),
+    "rpm for two architectures": await rpms(
+      rpm(hash("sha256", six()), 8),
+      rpm(hash("sha256", "other"), 8),
+    ),
+    chisel: { "var/lib/chisel/manifest.wall": zstdCompressSync(chisel.join("\n")) },
+  };
+  for (const [name, database] of Object.entries(databases)) {
+    assert.deepEqual(await owners({ ...database, [path]: six() }), ["py-six"], name);
+    assert.deepEqual(await owners({ ...database, [path]: six("0.9") }), [undefined], name);
+  }
+  const unknownAlgorithm = await rpms(rpm(hash("sha3-256", six()), 12));
+  assert.deepEqual(await owners({ ...unknownAlgorithm, [path]: six() }), ["py-six"]);
 });
 
 test("a long list owns each of its files, and none whose hash only starts alike", async () => {

@@ -1,10 +1,11 @@
 // Finds the system package that installed a language package or a program.
 //
 // A file list and its files can be in different layers, so the index stores the lists: a 48-bit hash
-// for each path that could hold a package, in base64.
+// for each path that could hold a package, in base64, and the checksums in the same order.
 
 import type { Detector } from "../detectors/detector.ts";
-import { ScanError } from "../model.ts";
+import { type Package, ScanError } from "../model.ts";
+import { checksumChars, noChecksum, shortChecksum } from "./checksums.ts";
 import type { IndexedFile } from "./layer-index.ts";
 import { hashBytes, ownedPathHash } from "./path-changes.ts";
 import { thirdPartyNames } from "./third-party.ts";
@@ -29,16 +30,22 @@ const debianDirectory =
 
 type FileList = NonNullable<IndexedFile["owns"]>;
 
+/** An entry in the file list of a system package. */
+interface Listing {
+  readonly owner: string;
+  readonly checksum: string;
+}
+
 export class OwnedFilesBuilder {
   readonly #detectors: readonly Detector[];
-  readonly #hashes = new Map<string, number[]>();
+  readonly #files = new Map<string, { hash: number; checksum: string }[]>();
   #count = 0;
 
   constructor(detectors: readonly Detector[]) {
     this.#detectors = detectors;
   }
 
-  add(owner: string, listedPath: string): void {
+  add(owner: string, listedPath: string, checksum?: Buffer): void {
     this.#count += 1;
     if (this.#count > pathsMax) throw new ScanError(`it lists more than ${pathsMax} files`);
     const path = listedPath.replace(/^\.?\//, "");
@@ -46,11 +53,16 @@ export class OwnedFilesBuilder {
       const file = { path, size: 1024, mode: 0o644 };
       if (!this.#detectors.some((detector) => detector.wants(file))) return;
     }
-    this.#hashes.getOrInsert(owner, []).push(ownedPathHash(path));
+    const file = { hash: ownedPathHash(path), checksum: shortChecksum(checksum) };
+    this.#files.getOrInsert(owner, []).push(file);
   }
 
   encode(): FileList {
-    return [...this.#hashes].map(([owner, hashes]) => [owner, encodeHashes(hashes)]);
+    return [...this.#files].map(([owner, files]) => {
+      const hashes = encodeHashes(files.map(({ hash }) => hash));
+      if (files.every(({ checksum }) => checksum === noChecksum)) return [owner, hashes];
+      return [owner, hashes, files.map(({ checksum }) => checksum).join("")];
+    });
   }
 }
 
@@ -59,6 +71,11 @@ function encodeHashes(hashes: readonly number[]): string {
   for (const [index, hash] of hashes.entries())
     bytes.writeUIntBE(hash, index * hashBytes, hashBytes);
   return bytes.toString("base64");
+}
+
+/** Returns true if an owner would change how a file with these packages and this warning counts. */
+export function canBeOwned([first]: readonly Package[], warning: string | undefined): boolean {
+  return first === undefined ? warning !== undefined : !isSystemPackage(first);
 }
 
 /**
@@ -100,7 +117,8 @@ function findOwners(
 
   // This loop runs over every system file of every image that is re-matched, and few are candidates.
   const prefixes = new Set(Array.from(candidates.keys(), (hash) => prefixAt(hash, 0)));
-  for (const [owner, hashes] of lists.flat()) {
+  const listings = new Map<VisibleFile, Listing[]>();
+  for (const [owner, hashes, checksums] of lists.flat()) {
     // The list of a removed package can stay behind.
     const position = installedAt.get(owner);
     if (position === undefined) continue;
@@ -108,10 +126,27 @@ function findOwners(
       if (!prefixes.has(prefixAt(hashes, offset))) continue;
       const entry = candidates.get(hashes.slice(offset, offset + hashChars));
       // A file from a later layer has replaced the one that the package installed.
-      if (entry !== undefined && entry.writtenAt <= position) owners.set(entry, owner);
+      if (entry === undefined || entry.writtenAt > position) continue;
+      const start = (offset / hashChars) * checksumChars;
+      const checksum = checksums?.slice(start, start + checksumChars) ?? noChecksum;
+      listings.getOrInsert(entry, []).push({ owner, checksum });
     }
   }
+  for (const [entry, listed] of listings) {
+    const owner = ownerOf(entry.file, listed);
+    if (owner !== undefined) owners.set(entry, owner);
+  }
   return owners;
+}
+
+/**
+ * A file whose content differs from the recorded checksums was overwritten, and has no owner. A path can be
+ * listed several times: by dpkg with and without its checksum, and by the rpms of two architectures.
+ */
+function ownerOf({ checksums }: IndexedFile, listings: readonly Listing[]): string | undefined {
+  const checked = listings.filter(({ checksum }) => checksum !== noChecksum);
+  if (checksums === undefined || checked.length === 0) return listings.at(-1)?.owner;
+  return checked.findLast(({ checksum }) => checksums.includes(checksum))?.owner;
 }
 
 /** Returns the first three characters of a hash as a small integer, which needs no allocation. */
@@ -127,8 +162,7 @@ function candidatesByHash(files: readonly VisibleFile[]): Map<string, VisibleFil
   const hashOf = (path: string): string => encodeHashes([ownedPathHash(path)]);
   const candidates = new Map<string, VisibleFile>();
   for (const entry of files) {
-    const [first] = entry.packages;
-    if (first === undefined ? entry.warning === undefined : isSystemPackage(first)) continue;
+    if (!canBeOwned(entry.packages, entry.warning)) continue;
     const { path } = entry.file;
     candidates.set(hashOf(path), entry);
     const merged = mergedDirectory.exec(path);

@@ -142,7 +142,10 @@ test("a damaged or large file is a warning, unless its detector is required", as
   for (const [overrides, reason] of cases) {
     const warning = `cannot read the test file /file: ${reason}`;
     const { files } = await indexOf(layer, { detectors: [testDetector(overrides)] });
-    assert.deepEqual(files, [{ path: "file", warning }]);
+    assert.deepEqual(
+      files.map((file) => [file.path, file.warning]),
+      [["file", warning]],
+    );
     const required = testDetector({ ...overrides, required: true });
     await fails(indexOf(layer, { detectors: [required] }), new RegExp(warning));
   }

@@ -17,9 +17,10 @@ import { isFixture } from "../detectors/locations.ts";
 import { isOsRelease, osReleaseBytesMax, parseOsRelease } from "../detectors/os-release.ts";
 import { unsupportedSoftwareWarning } from "../detectors/unsupported.ts";
 import { type Package, ScanError } from "../model.ts";
+import { checksumsOf } from "./checksums.ts";
 import { type IndexedFile, indexVersion, type LayerIndex } from "./layer-index.ts";
 import type { LayerLimits } from "./limits.ts";
-import { OwnedFilesBuilder } from "./owned-files.ts";
+import { canBeOwned, OwnedFilesBuilder } from "./owned-files.ts";
 import { PathChangesBuilder, parentOf } from "./path-changes.ts";
 import { SpooledFile } from "./spooled-file.ts";
 
@@ -190,7 +191,7 @@ class LayerReader {
       const details: PackageDetails[] = [];
       let build: BuildInformation | undefined;
       const notes: FileNotes = {
-        addOwnedFile: (owner, path) => owned.add(owner, path),
+        addOwnedFile: (owner, path, checksum) => owned.add(owner, path, checksum),
         addDetails: (each) => details.push(each),
         setBuild(stated) {
           build = stated;
@@ -207,14 +208,18 @@ class LayerReader {
           warning = skip(detector, file.path, errorMessage(error));
         }
       }
+      // Test data is often damaged on purpose.
+      if (isFixture(file.path)) warning = undefined;
       const owns = owned.encode();
+      // Without a detector, only the head of the file was spooled.
+      const needsChecksums = detectors.length > 0 && canBeOwned(packages, warning);
       return {
         ...(packages.length > 0 && { packages }),
         ...(owns.length > 0 && { owns }),
         ...(details.length > 0 && { details }),
         ...(build !== undefined && { build }),
-        // Test data is often damaged on purpose.
-        ...(warning !== undefined && !isFixture(file.path) && { warning }),
+        ...(warning !== undefined && { warning }),
+        ...(needsChecksums && { checksums: checksumsOf(spooled, file.size) }),
       };
     } finally {
       spooled.close();

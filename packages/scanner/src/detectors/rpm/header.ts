@@ -17,12 +17,16 @@ const tags = {
   license: 1014,
   packager: 1015,
   architecture: 1022,
+  fileDigests: 1035,
   sourceRpm: 1044,
   directoryIndexes: 1116,
   baseNames: 1117,
   directoryNames: 1118,
+  fileDigestAlgorithm: 5011,
   modularityLabel: 5096,
 } as const;
+/** OpenPGP's numbers for MD5, SHA-1 and SHA-256. A header that names no algorithm uses MD5. */
+const knownDigestAlgorithms = [1, 2, 8];
 const entryBytes = 16;
 /** rpm's own limit. */
 const maxEntries = 0xffff;
@@ -61,23 +65,29 @@ export function parseHeader(header: Buffer, notes: FileNotes): PackageFields {
       start = end + 1;
     }
   }
+  const integer = (tag: number, what: string) => {
+    const start = offsets.get(tag);
+    if (start === undefined) return undefined;
+    if (start + 4 > data.length) throw damaged(`${what} is outside its data`);
+    return data.readUInt32BE(start);
+  };
 
   const name = text(tags.name);
   const version = text(tags.version);
   const release = text(tags.release);
   if (!name || !version || !release) throw damaged("it has no name, version or release");
-  const epochOffset = offsets.get(tags.epoch);
-  if (epochOffset !== undefined && epochOffset + 4 > data.length) {
-    throw damaged("the epoch is outside its data");
-  }
-  const epoch = epochOffset === undefined ? 0 : data.readUInt32BE(epochOffset);
+  const epoch = integer(tags.epoch, "the epoch") ?? 0;
 
   const directories = [...texts(tags.directoryNames)];
+  const algorithm = integer(tags.fileDigestAlgorithm, "the digest algorithm") ?? 1;
+  const digests = knownDigestAlgorithms.includes(algorithm) ? texts(tags.fileDigests) : null;
   let indexOffset = offsets.get(tags.directoryIndexes) ?? data.length;
   for (const baseName of texts(tags.baseNames)) {
     if (indexOffset + 4 > data.length) throw damaged("the file list is outside its data");
     const directory = directories[data.readUInt32BE(indexOffset)];
-    if (directory !== undefined) notes.addOwnedFile(name, directory + baseName);
+    // A directory, a link and a file that the package only reserves have an empty digest.
+    const checksum = Buffer.from(digests?.next().value ?? "", "hex");
+    if (directory !== undefined) notes.addOwnedFile(name, directory + baseName, checksum);
     indexOffset += 4;
   }
 
