@@ -246,7 +246,7 @@ export function tikvKeyMode(found: FoundKinds, given: KeyMode | null): KeyMode {
     return given;
   }
   if (other !== undefined) throw needsKindFlag("this TiKV holds both");
-  if (!found.isComplete) throw needsKindFlag("this TiKV has too many regions to search");
+  if (!found.isComplete) throw needsKindFlag("this TiKV is too large to search");
   if (mode === undefined) throw needsKindFlag("this TiKV has no keys that show it");
   return mode;
 }

@@ -182,6 +182,16 @@ scenario("a TiKV's transactional keys are never taken for raw ones", async ({ en
   await client.close();
 });
 
+scenario("a search finds a raw key that is not the first of its region", async ({ env, start }) => {
+  const plain = await start();
+  await put(await plain.connect(), { a: long, z: long });
+  const stray = ["default", Buffer.from("zm")] as const;
+  const source = await start("v1", await plain.mixedCopy("transactional", [stray]));
+  const client = await openClient(env, likeTikv(source.transport, "V1"), { endpoints });
+  const found = await client.searchKeyKinds().finally(() => client.close());
+  assert.deepEqual(found, { modes: ["raw", "transactional"], isComplete: true });
+});
+
 scenario("one raw key among a TiKV's transactions is not lost", async ({ env, start }) => {
   const plain = await start();
   await put(await plain.connect(), { a: long, z: long });

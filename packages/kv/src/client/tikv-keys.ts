@@ -10,17 +10,20 @@ import { scanRawRegion } from "./raw/raw-scan.ts";
 export interface FoundKinds {
   /** Empty if there are no keys, or only rows that either kind could have left. */
   readonly modes: readonly KeyMode[];
-  /** False if the search ended at its limit of regions. */
+  /** False if the search ended at its limit, so that it may have missed keys of another kind. */
   readonly isComplete: boolean;
 }
 
 export interface SearchOptions extends CallerOptions {
-  /** Reads all regions, and also finds a single raw key among the values of transactions. */
+  /** Searches without a limit. */
   readonly isThorough?: boolean;
 }
 
-/** The limit of a search that is not thorough. Each region takes up to three requests. */
-const regionsMax = 256;
+/**
+ * The limit of a search that is not thorough. A step takes up to three requests, and covers one region or
+ * one page of the keys in `default`.
+ */
+const stepsMax = 256;
 const pageKeys = 1_024;
 const dataPrefix = Buffer.from("z");
 
@@ -30,17 +33,18 @@ export async function searchStoredRows(
   { isThorough = false, ...options }: SearchOptions = {},
 ): Promise<FoundKinds> {
   const modes = new Set<KeyMode>();
-  let regions = 0;
+  let steps = 0;
   let isComplete = true;
   await raw.walk({ range: raw.scope.space.all }, options, async (slice, backoffer) => {
-    isComplete = isThorough || regions < regionsMax;
+    isComplete = isThorough || steps < stepsMax;
     if (!isComplete || modes.size === 2) return "stop";
     let next: Uint8Array | null = null;
     for (const cf of ["write", "lock", "default"] as const) {
-      // A long value of a transaction is in `default`, and only its key has a known form.
+      // A long value of a transaction is in `default`, and only its key has a known form. A raw key
+      // can be anywhere among those, so all of them are read.
       const keyOnly = cf === "default";
       if (modes.has(keyOnly ? "raw" : "transactional")) continue;
-      const wanted = keyOnly && isThorough ? pageKeys : 1;
+      const wanted = keyOnly ? pageKeys : 1;
       const found = await scanRawRegion(raw.scope, { slice, wanted, keyOnly, cf }, backoffer);
       if (found === null) return "again";
       for (const pair of found.pairs) {
@@ -48,9 +52,9 @@ export async function searchStoredRows(
         if (form !== "either") modes.add(form);
       }
       const last = found.pairs.at(-1);
-      if (keyOnly && isThorough && !found.isComplete && last) next = keyAfter(last.key);
+      if (keyOnly && !modes.has("raw") && !found.isComplete && last) next = keyAfter(last.key);
     }
-    regions += 1;
+    steps += 1;
     return next ?? "next-region";
   });
   return { modes: [...modes].sort(), isComplete };
