@@ -1,9 +1,9 @@
 // Runs the commands in the `sh` blocks of the get-started pages and the README, in order, on loopback.
 //
 // `sampan` runs in this process. Servers get free ports and temporary directories, and a local registry
-// stands in for docker.io. A line that several pages have runs once.
+// stands in for docker.io, and a directory for OSV. A line that an earlier page has is skipped.
 
-import { equal, fail, match, ok } from "node:assert/strict";
+import { equal, fail, match, ok, rejects } from "node:assert/strict";
 import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -11,7 +11,8 @@ import { test } from "node:test";
 import { freeAddress } from "@sampan/env/testing/ports";
 import type { RepositoryName, Tag } from "@sampan/oci/model";
 import { bytesSource } from "@sampan/oci/remote";
-import { randomImage, seededRandom } from "@sampan/oci/testing";
+import { buildImage } from "@sampan/oci/testing";
+import { filesLayer, osRelease, osvRecord, writeFeed } from "@sampan/scanner/testing";
 import { main, type Terminal } from "sampan";
 import { createRecordingTerminal } from "../compatibility/terminal.ts";
 import { isInstalled, run as runProgram } from "../harness/command.ts";
@@ -20,7 +21,21 @@ import { waitFor } from "../harness/wait.ts";
 import { type RegistryWorld, startRegistryWorld } from "./registry-world.ts";
 
 const password = "Readme-password-1";
-const image = randomImage(seededRandom(1), { layers: 1, layerBytes: 1_000 });
+/** Sampan knows no end of life for this release, so the policy accepts it on any date. */
+const release = "3.99";
+const image = buildImage([
+  filesLayer({
+    "etc/os-release": osRelease("alpine", `${release}.0`),
+    "lib/apk/db/installed": "P:busybox\nV:1.37.0-r0\n",
+  }),
+]);
+const advisory = osvRecord({
+  id: "CVE-2026-0001",
+  ecosystem: `Alpine:v${release}`,
+  name: "busybox",
+  fixed: "1.37.0-r1",
+  severity: "LOW",
+});
 
 const { version } = JSON.parse(await readFile(join(root, "package.json"), "utf8"));
 
@@ -35,18 +50,21 @@ const installLines = [
   "npm test",
 ];
 
-async function readCommands(): Promise<Set<string>> {
+async function readCommands(): Promise<string[]> {
   const read = (path: string) => readFile(join(root, path), "utf8");
   const [, part = ""] = /^## Get started\n(.*?)^## /ms.exec(await read("docs/README.md")) ?? [];
   const paths = [...part.matchAll(/\]\((.*?)\)/g)].map(([, link]) => `docs/${link}`);
   ok(paths.length > 0);
   const pages = await Promise.all([...paths, "README.md"].map(read));
-  return new Set(
-    [...pages.join("\n").matchAll(/^ *```sh\n(.*?)^ *```/gms)]
-      .flatMap(([, block = ""]) => block.trim().split("\n"))
+  const commands: string[] = [];
+  for (const page of pages) {
+    const lines = [...page.matchAll(/^ *```sh\n(.*?)^ *```/gms)]
+      .flatMap(([, block = ""]) => block.replaceAll("\\\n", "").trim().split("\n"))
       .map((line) => line.replace(/\s+#.*/, "").trim())
-      .map((line) => line.replace(/^npx sampan /, "sampan ")),
-  );
+      .map((line) => line.replace(/^npx sampan /, "sampan "));
+    commands.push(...lines.filter((line) => !commands.includes(line)));
+  }
+  return commands;
 }
 
 async function pushAlpine(hub: RegistryWorld): Promise<void> {
@@ -55,6 +73,10 @@ async function pushAlpine(hub: RegistryWorld): Promise<void> {
     ok((await repository.pushBlob(blob.digest, bytesSource(blob.bytes))).ok);
   }
   ok((await repository.putManifest({ type: "tag", tag: "3" as Tag }, image.manifest)).ok);
+}
+
+function secretIn(output: string): string {
+  return /shown only once: (\S+)/.exec(output)?.[1] ?? fail(`no secret in: ${output}`);
 }
 
 test("the commands of the get-started pages and the README work as written", async (context) => {
@@ -66,9 +88,13 @@ test("the commands of the get-started pages and the README work as written", asy
     stopping.abort();
     await Promise.all(servers);
     await hub.close();
+    process.chdir(root);
     await rm(home, { recursive: true });
   });
   await pushAlpine(hub);
+  const feed = join(home, "feed");
+  await writeFeed(feed, { Alpine: [advisory] });
+  process.chdir(home);
 
   const registry = await freeAddress();
   const admin = await freeAddress();
@@ -84,7 +110,7 @@ test("the commands of the get-started pages and the README work as written", asy
       SAMPAN_ADMIN_LISTEN: admin,
       SAMPAN_SUPERNODE_LISTEN: supernode,
       SAMPAN_ADMIN_PASSWORD: password,
-      SAMPAN_ADVISORY_FEED: "off",
+      SAMPAN_ADVISORY_FEED: feed,
     },
     "sampan agent join 127.0.0.1:8002 --token join_…": {
       SAMPAN_DATA: join(home, "agent"),
@@ -113,7 +139,8 @@ test("the commands of the get-started pages and the README work as written", asy
           recorded.out(text);
           if (settings && /is (ready|running)/.test(text)) resolve(output());
         },
-        ask: async () => password,
+        ask: async () =>
+          line.includes("robot$") ? secretIn(outputOf("sampan robot create")) : password,
         stopSignal: () => stopping.signal,
       };
       const exited = main(args, terminal);
@@ -136,12 +163,12 @@ test("the commands of the get-started pages and the README work as written", asy
       .replaceAll("docker.io", hub.url.host)
       .replace("swarm nodes", `swarm nodes --admin ${admin}`)
       .replace("join_…", () => /join_\S+/.exec(outputOf("sampan supernode token"))?.[0] ?? "");
-    // The line is split at spaces, which is only right without shell syntax.
-    match(local, /^[\w@:./= -]+$/);
+    // The line is split at spaces, which is only right without other shell syntax than a quoted word.
+    match(local, /^(?:[\w@:./=, -]|'[^' ]*')+$/);
     for (const [, host] of local.matchAll(/[ /]([\w-]+\.[\w.:-]+|localhost[:\d]*)\//g)) {
       ok(host === registry || host === hub.url.host, `${line} names a host that has no stand-in`);
     }
-    const [program = "", ...args] = local.split(/ +/);
+    const [program = "", ...args] = local.replaceAll("'", "").split(/ +/);
     if (program === "sampan") {
       // An agent connects to its supernode just after it reports that it is running.
       const until = () => line !== "sampan swarm nodes" || outputOf(line).includes("127.0.0.1:");
@@ -159,6 +186,17 @@ test("the commands of the get-started pages and the README work as written", asy
   }
 
   ok(outputOf("sampan artifact list").includes(image.manifest.digest.slice(7, 15)));
+  match(outputOf("sampan scan run"), /CVE-2026-0001/);
+  match(outputOf("sampan artifact show"), /release/);
+  const run = (line: string) => runSampan(line, line.split(" "));
+  const copy = (from: string, to: string) =>
+    run(`artifact copy ${registry}/${from} ${registry}/${to}`);
+  await copy("team-a/app:1.0", "library/app:1.0");
+  await copy("library/alpine:3", "team-a/unsigned:1.0");
+  await run("scan run team-a/unsigned:1.0");
+  await rejects(copy("team-a/unsigned:1.0", "library/unsigned:1.0"), /signature policy/);
+  const actions = await run("audit list --project team-a --by robot$team-a+ci");
+  match(actions, /team-a\/app:1\.0/);
   ok(outputOf("sampan supernode token").includes(`agent join ${supernode} --token join_`));
   match(outputOf("sampan preheat"), /on 1 of 1 nodes/);
   equal(outputOf("sampan kv get").trim(), "world");
