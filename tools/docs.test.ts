@@ -1,4 +1,5 @@
-// Checks that the links and the quoted source paths in Markdown files lead somewhere.
+// Checks that the links and the quoted source paths in Markdown files lead somewhere, and so do the
+// references from the code to the manual.
 
 import { deepEqual, ok } from "node:assert/strict";
 import { posix } from "node:path";
@@ -54,6 +55,20 @@ function brokenPaths(tree: Tree, path: string): string[] {
     .filter((text) => !known.some((each) => each.includes(posix.join("/", text, "/"))));
 }
 
+/** Finds `sampan docs PAGE#SECTION` and `docs/FOLDER/PAGE.md#SECTION`, each with or without the section. */
+function brokenReferences(tree: Tree, source: string): string[] {
+  const commands = source.matchAll(/(?:sampan|\}) docs ([\w/-]+)(?:#([\w-]+))?(?! \w)(?![\w/#-])/g);
+  const paths = source.matchAll(/\bdocs\/([\w/-]+)\.md(?:#([\w-]+))?/g);
+  return [...commands, ...paths]
+    .filter(([, name, anchor]) => {
+      const page = ["", "guides/", "reference/"]
+        .map((folder) => tree.get(`docs/${folder}${name}.md`))
+        .find((text) => text !== undefined);
+      return page === undefined || (anchor !== undefined && !anchorsOf(page).includes(anchor));
+    })
+    .map(([reference]) => reference);
+}
+
 const repository: Tree = new Map(
   treeFiles().map((path) => [path, path.endsWith(".md") ? readTree(path) : ""]),
 );
@@ -83,6 +98,16 @@ test("every quoted source path exists", () => {
   deepEqual(inAllPages(brokenPaths), []);
 });
 
+test("every page and section that a message or a comment refers to exists", () => {
+  const broken = [...repository.keys()]
+    .filter((path) => /^(packages|charts|deploy)\/.*\.(tsx?|[cm]js|yaml|txt|service)$/.test(path))
+    .filter((path) => !path.includes(".test."))
+    .flatMap((path) =>
+      brokenReferences(repository, readTree(path)).map((reference) => `${path}: ${reference}`),
+    );
+  deepEqual(broken, []);
+});
+
 test("missing files, headings and paths are found", () => {
   const page = [
     "# The `kv` store",
@@ -94,6 +119,15 @@ test("missing files, headings and paths are found", () => {
     ["packages/kv/src/core/get.ts", ""],
   ]);
   deepEqual(brokenLinks(tree, "docs/page.md"), ["gone.md", "page.md#gone"]);
+  const source = [
+    "`sampan docs page#the-kv-store` docs/page.md `sampan docs words to search for`",
+    "`sampan docs page#gone` (sampan docs gone) docs/gone.md",
+  ].join("\n");
+  deepEqual(brokenReferences(tree, source), [
+    "sampan docs page#gone",
+    "sampan docs gone",
+    "docs/gone.md",
+  ]);
   deepEqual(brokenPaths(tree, "docs/page.md"), [
     "core/gone.ts",
     "et.ts",

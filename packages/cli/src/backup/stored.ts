@@ -131,8 +131,8 @@ export async function verify(terminal: Terminal, text: string, options: StoredOp
   }
   if (problemCount === 0) return;
   throw new CommandFailure(
-    `backup ${backup.id} has ${plural(problemCount, "problem")}; see "Verify a backup" in ` +
-      "`sampan docs backup`",
+    `backup ${backup.id} has ${plural(problemCount, "problem")}; see ` +
+      "`sampan docs backup#verify-a-backup`",
   );
 }
 

@@ -111,7 +111,7 @@ async function rotateCa(keys: JobApiDeps["keys"], request: IncomingMessage): Pro
     return failure(
       403,
       "the supernode runs without --preheat-manages-keys; run `sampan supernode keys DIR --rotate` " +
-        "on its key files instead: see `sampan docs rotating the CA`",
+        "on its key files instead: see `sampan docs p2p#rotating-the-ca`",
     );
   }
   const body = await readJson(request);

@@ -21,7 +21,7 @@ export function checkContentStore(
     const remedy = /^(ENOENT|ENOTDIR)\b/.test(store.failure)
       ? `--content-store must name the directory that contains blobs/sha256${example}`
       : "the agent's user must be able to list and read blobs/sha256 in it";
-    const next = `${remedy}; see docs/guides/peers.md#store-each-layer-once`;
+    const next = `${remedy}; see \`sampan docs peers#store-each-layer-once\``;
     return [{ check, good: false, says: `cannot read ${store.directory}: ${store.failure}`, next }];
   }
   if (store !== null && containerd?.discardsLayers) {
