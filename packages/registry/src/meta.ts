@@ -30,5 +30,5 @@ export {
   whyBackupsWait,
 } from "./recovery/backup/schedule.store.ts";
 export { connect, dismissMove, judgeStore } from "./recovery/copies/copies.store.ts";
-export { isAt, marksOfUrl, type StoreLocation } from "./recovery/copies/location.core.ts";
+export { isAt, isBackAt, marksOfUrl, type StoreLocation } from "./recovery/copies/location.core.ts";
 export { locationOf, placeOf } from "./recovery/copies/whereabouts.core.ts";

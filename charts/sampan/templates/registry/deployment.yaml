@@ -114,7 +114,11 @@ spec:
           emptyDir: {}
         {{- /* A snapshot of the volume or the database in another cluster is noticed by its CA. */}}
         - name: cluster
-          configMap: {name: kube-root-ca.crt, optional: true}
+          projected:
+            sources:
+              - configMap: {name: kube-root-ca.crt, optional: true}
+              - downwardAPI:
+                  items: [{path: namespace, fieldRef: {fieldPath: metadata.namespace}}]
         {{- if include "sampan.registry.diskCache" . }}
         - name: blob-cache
           emptyDir: {}

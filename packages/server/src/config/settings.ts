@@ -83,7 +83,8 @@ export const settings = {
     absent: "taken from a trusted proxy's headers, else from the `Host` header",
     description:
       "Public URL of the registry. Used in token realms and `Location` headers. Required behind " +
-      "a proxy that is not in `trustedProxies` or sends no forwarding headers.",
+      "a proxy that is not in `trustedProxies` or sends no forwarding headers. After a change of " +
+      "its host, run `sampan store connect`, because a staging copy looks the same.",
   }),
   trustedProxies: setting(networks, {
     default: "127.0.0.0/8, ::1",

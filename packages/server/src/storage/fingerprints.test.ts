@@ -5,7 +5,7 @@ import { mkdir, symlink, writeFile } from "node:fs/promises";
 import { hostname } from "node:os";
 import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { isAt, locationOf, placeOf, type StoreLocation } from "@sampan/registry/meta";
+import { isAt, isBackAt, locationOf, placeOf, type StoreLocation } from "@sampan/registry/meta";
 import type { Config } from "../config/config.ts";
 import { locateStore } from "./fingerprints.ts";
 import type { Records } from "./records.ts";
@@ -223,6 +223,16 @@ test("another public host is a move, but exposing a registry is not", async (t) 
     const before = await on(original, from === undefined ? {} : { url: from });
     equal(stays(before, await on(original, { url: to })), expected, `${from} to ${to}`);
   }
+});
+
+test("a copy does not release itself by leaving out the mark that showed it", async (t) => {
+  const on = await createMachines(t);
+  const before = await on(original, { url: "https://registry.test" });
+  const place = placeOf(before, { host: "before", urls: [], externalUrl: null });
+  const from = locationOf(before.fingerprint, [place]);
+  equal(isBackAt(from, before), true);
+  equal(isBackAt(from, await on(original)), false);
+  equal(isBackAt(from, await on(original, { url: "http://192.0.2.1" })), false);
 });
 
 test("a store of 0.6.0 is known by its host name and its public host", async (t) => {

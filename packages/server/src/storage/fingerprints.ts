@@ -33,6 +33,7 @@ export async function locateStore(
   // A name says that the machine and its disks may change.
   const markStorage = async (directory: string): Promise<Marks> =>
     deploymentName === null ? await markVolume(root, directory) : {};
+  // Only a store of release 0.6.0 is compared by host name, because it recorded no other ID of its machine.
   const isOwnMachine = machine !== unidentified && deploymentName === null;
   const local = isOwnMachine ? { hostName: [hostname()] } : await markStorage(path);
   // A copy of a file has a new creation time. A rename, a new mount or a new device number keeps it.
@@ -47,12 +48,13 @@ export async function locateStore(
   // The members of a cluster change without a move, and its fingerprint is its ID.
   const store = records.database?.address ?? "cluster";
   // Machines come and go around a store that runs elsewhere, but its blobs stay where they are.
-  const identity = localDatabase.test(store) ? onMachine : withName(unidentified, deploymentName);
+  const isLocal = localDatabase.test(store);
+  const identity = isLocal ? onMachine : withName(unidentified, deploymentName);
   const ofBlobs =
     blobs === null
       ? await markStorage(records.directory.blobs)
       : { bucket: [`${blobs.bucket}/${blobs.prefix}`] };
-  const marks = { ...everywhere, ...ofBlobs };
+  const marks = { ...everywhere, ...(isLocal && isOwnMachine && local), ...ofBlobs };
   const fingerprint = records.fingerprint ?? records.sharedBy;
   return { fingerprint, store, ...identity, marks, directory, isShared: true };
 }

@@ -9,8 +9,8 @@ import type { StoreLocation } from "@sampan/registry/meta";
 export type Marks = Required<StoreLocation>["marks"];
 
 const serviceAccount = "var/run/secrets/kubernetes.io/serviceaccount";
-/** The chart's pods have no service account token, so it mounts the CA here. */
-const chartCa = "etc/sampan/cluster/ca.crt";
+/** The chart's pods have no service account token, so it mounts the other two files here. */
+const fromChart = "etc/sampan/cluster";
 /** The source of such a mount names the export or the data set. A device name would not be stable. */
 const namedBySource = /^(?:nfs4?|ceph|cifs|smb3|zfs)$/;
 const serialFiles = ["wwid", "device/wwid", "serial"];
@@ -29,10 +29,10 @@ export function isPod(): boolean {
 
 /** A cluster is known by its CAs. While they are rotated, pods see the old and the new ones. */
 export async function markCluster(root: string): Promise<Marks> {
-  const bundle =
-    (await readSystemFile(root, chartCa)) ||
-    (await readSystemFile(root, `${serviceAccount}/ca.crt`));
-  const namespace = await readSystemFile(root, `${serviceAccount}/namespace`);
+  const read = async (name: string): Promise<string> =>
+    (await readSystemFile(root, `${fromChart}/${name}`)) ||
+    (await readSystemFile(root, `${serviceAccount}/${name}`));
+  const [bundle, namespace] = [await read("ca.crt"), await read("namespace")];
   const certificates = bundle.match(/-----BEGIN[^-]+-----[^-]+/g) ?? [];
   return {
     ...(bundle && { cluster: certificates.map((each) => hash("sha256", each).slice(0, 16)) }),

@@ -20,7 +20,7 @@ import {
 } from "../../base/index.ts";
 import { renewIncarnation } from "../backup/origin.store.ts";
 import { proofOf } from "./challenge.core.ts";
-import { isAt, type StoreLocation } from "./location.core.ts";
+import { isAt, isBackAt, type StoreLocation } from "./location.core.ts";
 import {
   type Arrival,
   afterArrival,
@@ -129,7 +129,7 @@ async function leaveClaims(transaction: Transaction): Promise<void> {
 export async function dismissMove(store: Store, location: StoreLocation): Promise<boolean> {
   const isSameStore = async (reader: Reader) => {
     const from = (await readVerdict(reader))?.from;
-    return from !== undefined && isAt(from, location);
+    return from !== undefined && isBackAt(from, location);
   };
   if (!(await withSnapshot(store, isSameStore))) return false;
   const ended = await runTransaction<null, never>(store, async (transaction) => {
@@ -196,8 +196,9 @@ export function connect(env: Env, store: Store): Promise<Result<Connected, Commi
     const known = await whereabouts.get(transaction, null);
     const copy = await readVerdict(transaction);
     // A snapshot still has keys of its original, and would stop the original by proving them.
-    const keys = copy === null ? {} : freshKeys(env);
-    if (known !== null) whereabouts.put(transaction, null, { ...known, ...keys, search: null });
+    // Its earlier places are forgotten too, so that a later clone in one of them is a move.
+    const renewed = copy && { ...freshKeys(env), places: known?.places.slice(0, 1) ?? [] };
+    if (known !== null) whereabouts.put(transaction, null, { ...known, ...renewed, search: null });
     const ownership = await findBlobOwnership(transaction);
     if (ownership?.left !== undefined) {
       const isKept = copy !== null && isCertain(copy);

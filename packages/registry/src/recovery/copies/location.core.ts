@@ -37,6 +37,17 @@ export function isAt(known: KnownLocation, location: StoreLocation): boolean {
   );
 }
 
+/** Like `isAt`, but a start that lacks a recorded mark is not back: that mark may have shown the move. */
+export function isBackAt(known: KnownLocation, location: StoreLocation): boolean {
+  const sees = (kind: string): boolean =>
+    [location, location.directory].some(({ marks }) => (marks?.[kind]?.length ?? 0) > 0);
+  const seesAll = (marks: Marks): boolean =>
+    // Release 0.6.0 recorded a host name even where it says nothing, as in a container.
+    Object.entries(marks).every(([kind, ids]) => kind === "hostName" || !ids.length || sees(kind));
+  const recorded = known.marks ?? [];
+  return isAt(known, location) && (recorded.length === 0 || recorded.some(seesAll));
+}
+
 /**
  * Staging has a public host of its own. Only hosts of one kind are compared, because a new installation
  * often goes from a Kubernetes Service or an IP address to a DNS name.

@@ -66,7 +66,10 @@ async function askOnce(env: Env, store: Store, own: Place, peers: Set<string>): 
       readReasonToWait(reader, "acts-as-original"),
     );
     if (reason !== null)
-      env.log.warn(`${problemOf(reason).message} To end this, run ${reason.command}`);
+      env.log.warn(
+        `${problemOf(reason).message} If it replaces the original, stop that and run ` +
+          `${reason.command}. A staging system should run with --disconnected`,
+      );
     return true;
   }
   if (known === null || search === null) return true;
