@@ -106,6 +106,21 @@ export {
   parseRanges,
   parseUploadRange,
 } from "./range.ts";
+export {
+  changesOf,
+  confirmEveryMs,
+  containerNamesMax,
+  type NodeImages,
+  type NodeReport,
+  nodeImagesOf,
+  nodeReportsMax,
+  type RunningContainer,
+  type RunningImage,
+  runningImagesMax,
+  runningName,
+  runningNameBytesMax,
+  withState,
+} from "./running.ts";
 export { statusTextWith } from "./status-text.ts";
 export type { TagState } from "./tag-version.ts";
 export {

@@ -31,6 +31,7 @@ export * as quotas from "./quotas/tables.store.ts";
 export * as contentReferences from "./references.ts";
 export * as importedContent from "./repositories/imported.store.ts";
 export * as contentRepositories from "./repositories/repositories.ts";
+export * as running from "./running/tables.store.ts";
 export * as tagHistoryChanges from "./tag-history/changes.store.ts";
 export * as tagHistoryHorizon from "./tag-history/horizon.store.ts";
 export * as contentTagsTagRows from "./tags/tag-rows.ts";

@@ -49,6 +49,8 @@ export const featureBytes = {
   lists: 41,
   lazyPull: 45,
   migrations: 90,
+  running: 91,
+  blocks: 92,
 } as const;
 
 export type FeatureName = keyof typeof featureBytes;

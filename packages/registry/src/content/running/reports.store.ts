@@ -1,0 +1,167 @@
+// Applies the reports of a source to the inventory. Every kind of source goes through `applyReports`.
+
+import { ok, type Result } from "@sampan/env";
+import type { Reader, Store, Transaction } from "@sampan/kv/txn";
+import {
+  type Digest,
+  type NodeReport,
+  type RunningImage,
+  runningImagesMax,
+} from "@sampan/oci/model";
+import { type CommitFailure, runTransaction } from "../../base/index.ts";
+import {
+  imageNodes,
+  type NodeId,
+  nodeImages,
+  type ReportedNode,
+  reportedNodes,
+  runningTotals,
+} from "./tables.store.ts";
+
+/** A confirmation is written only if the stored one is older, so that most cost no write. */
+export const confirmedStepMs = 4 * 60_000;
+/** Each change writes up to three keys, and up to 3 KiB. A node always fits in a transaction of its own. */
+const changesTogetherMax = 1_000;
+const nodesTogetherMax = 250;
+
+export interface Applied {
+  /** The nodes whose reports do not follow the stored state. Their source must send the whole list. */
+  readonly resend: string[];
+  /** The nodes whose reports would exceed `runningImagesMax`. They keep their earlier images. */
+  readonly tooLarge: string[];
+  /** The digests that ran nowhere before. */
+  readonly started: Digest[];
+}
+
+interface Plan {
+  readonly id: NodeId;
+  readonly report: NodeReport;
+  readonly stored: ReportedNode | null;
+  /** The new entry of each digest that may have changed. Null removes it. */
+  readonly changes: ReadonlyMap<Digest, RunningImage | null>;
+}
+
+/** The reports must be of different nodes. It is safe to repeat, also after a failure that applied some. */
+export async function applyReports(
+  store: Store,
+  source: string,
+  reports: readonly NodeReport[],
+  nowMs: number,
+): Promise<Result<Applied, CommitFailure>> {
+  const all: Applied = { resend: [], tooLarge: [], started: [] };
+  for (let done = 0; done < reports.length;) {
+    const next = reports.slice(done, done + nodesTogetherMax);
+    const step = await runTransaction<Applied & { count: number }, never>(
+      store,
+      async (transaction) => ok(await applySome(transaction, source, next, nowMs)),
+    );
+    if (!step.ok) return step;
+    all.resend.push(...step.value.resend);
+    all.tooLarge.push(...step.value.tooLarge);
+    all.started.push(...step.value.started);
+    done += step.value.count;
+  }
+  return ok(all);
+}
+
+/** Applies as many of the first reports as fit in the transaction, and returns their count. */
+async function applySome(
+  transaction: Transaction,
+  source: string,
+  reports: readonly NodeReport[],
+  nowMs: number,
+): Promise<Applied & { count: number }> {
+  const ids = reports.map(({ node }) => ({ source, node }));
+  const records = await reportedNodes.readable.getMany(transaction, ids);
+  const resend: string[] = [];
+  const planned: Promise<Plan>[] = [];
+  let [count, changes] = [0, 0];
+  for (const [at, report] of reports.entries()) {
+    const id = { source, node: report.node };
+    const stored = records[at] ?? null;
+    if (stored !== null && stored.state === report.state) {
+      const isRecent = Math.abs(nowMs - stored.confirmedMs) < confirmedStepMs;
+      if (!isRecent || stored.name !== report.name)
+        reportedNodes.put(transaction, id, { ...stored, name: report.name, confirmedMs: nowMs });
+    } else if (!replacesAll(report) && report.since !== stored?.state) {
+      resend.push(report.node);
+    } else {
+      changes += report.images.length + (replacesAll(report) ? (stored?.images ?? 0) : 0);
+      if (changes > changesTogetherMax && count > 0) break;
+      planned.push(plan(transaction, id, report, stored));
+    }
+    count += 1;
+  }
+  return { count, resend, ...(await write(transaction, await Promise.all(planned), nowMs)) };
+}
+
+const replacesAll = ({ since, state }: NodeReport): boolean => since === null || state === null;
+
+async function plan(
+  reader: Reader,
+  id: NodeId,
+  report: NodeReport,
+  stored: ReportedNode | null,
+): Promise<Plan> {
+  const before = replacesAll(report)
+    ? await nodeImages.scanIds(reader, nodeImages.range(id), { limit: runningImagesMax })
+    : [];
+  const changes = new Map<Digest, RunningImage | null>(before.map(({ digest }) => [digest, null]));
+  for (const image of report.state === null ? [] : report.images)
+    changes.set(image.digest, image.count > 0 ? image : null);
+  return { id, report, stored, changes };
+}
+
+async function write(
+  transaction: Transaction,
+  plans: readonly Plan[],
+  nowMs: number,
+): Promise<Omit<Applied, "resend">> {
+  const rowIds = plans.flatMap(({ id, changes }) =>
+    [...changes.keys()].map((digest) => ({ ...id, digest })),
+  );
+  const digests = [...new Set(rowIds.map(({ digest }) => digest))];
+  const [rows, totals] = await Promise.all([
+    imageNodes.withFallback({ name: "", count: 1, containers: [] }).getMany(transaction, rowIds),
+    runningTotals.getMany(transaction, digests),
+  ]);
+  const before = new Map(digests.map((digest, at) => [digest, totals[at] ?? null]));
+  const after = new Map<Digest, { nodes: number; containers: number; name: string }>();
+  const tooLarge: string[] = [];
+  let offset = 0;
+  for (const { id, report, stored, changes } of plans) {
+    const olds = rows.slice(offset, offset + changes.size);
+    offset += changes.size;
+    const untouched = replacesAll(report) ? 0 : (stored?.images ?? 0) - olds.filter(Boolean).length;
+    const images = untouched + [...changes.values()].filter(Boolean).length;
+    if (images > runningImagesMax) {
+      tooLarge.push(id.node);
+      continue;
+    }
+    for (const [at, [digest, image]] of [...changes].entries()) {
+      const old = olds[at] ?? null;
+      const row = image && { name: image.name, count: image.count, containers: image.containers };
+      if (JSON.stringify(old) === JSON.stringify(row)) continue;
+      const key = { ...id, digest };
+      if (row === null) for (const each of [imageNodes, nodeImages]) each.delete(transaction, key);
+      else imageNodes.put(transaction, key, row);
+      if (old === null) nodeImages.put(transaction, key, true);
+      const total = after.get(digest) ??
+        before.get(digest) ?? { nodes: 0, containers: 0, name: "" };
+      after.set(digest, {
+        nodes: total.nodes + Number(row !== null) - Number(old !== null),
+        containers: total.containers + (row?.count ?? 0) - (old?.count ?? 0),
+        name: row?.name ?? total.name,
+      });
+    }
+    const { name, state } = report;
+    if (state === null) reportedNodes.delete(transaction, id);
+    else reportedNodes.put(transaction, id, { name, state, images, confirmedMs: nowMs });
+  }
+  for (const [digest, total] of after) {
+    if (total.nodes > 0) runningTotals.put(transaction, digest, total);
+    else runningTotals.delete(transaction, digest);
+  }
+  const started = [...after].filter(([digest, { nodes }]) => nodes > 0 && !before.get(digest));
+  return { tooLarge, started: started.map(([digest]) => digest) };
+}

@@ -1,0 +1,72 @@
+// The inventory: which digests run on which node. It does not depend on the repositories, so it also has
+// images that this registry lacks.
+
+import type { Digest, RunningImage } from "@sampan/oci/model";
+import { digest, empty, fields, json, type Table, table, text } from "../../base/index.ts";
+
+export interface NodeId {
+  /** Who reports the node. The registry takes it from the caller's identity, never from a report. */
+  readonly source: string;
+  readonly node: string;
+}
+
+export interface ReportedNode {
+  readonly name: string;
+  readonly state: string;
+  readonly images: number;
+  /** It may be earlier than the last report by `confirmedStepMs`. */
+  readonly confirmedMs: number;
+}
+
+/** The totals of a digest over all nodes. */
+export interface RunningTotals {
+  readonly nodes: number;
+  readonly containers: number;
+  /** The name under which the latest node runs it. */
+  readonly name: string;
+}
+
+export type ImageOnNode = NodeId & { readonly digest: Digest };
+
+export const reportedNodes: Table<NodeId, ReportedNode> = table({
+  prefix: ["running", 1],
+  key: fields({ source: text, node: text }),
+  value: json<ReportedNode>(),
+  name: "the reported node",
+  // No report follows the empty state, so the source sends its whole list.
+  repair: ({ nowMs }, { node }) => ({ name: node, state: "", images: 0, confirmedMs: nowMs }),
+});
+
+export const nodeImages: Table<ImageOnNode, true> = table({
+  prefix: ["running", 2],
+  key: fields({ source: text, node: text, digest }),
+  value: empty,
+  name: "an image of a node",
+  repair: "delete",
+});
+
+export const imageNodes: Table<ImageOnNode, Omit<RunningImage, "digest">> = table({
+  prefix: ["running", 3],
+  key: fields({ digest, source: text, node: text }),
+  value: json<Omit<RunningImage, "digest">>(),
+  name: "the containers of an image on a node",
+  repair: () => ({ name: "", count: 1, containers: [] }),
+});
+
+/** A digest has this record exactly while it runs somewhere. */
+export const runningTotals: Table<Digest, RunningTotals> = table({
+  prefix: ["running", 4],
+  key: digest,
+  value: json<RunningTotals>(),
+  name: "the totals of the running image",
+  async repair({ transaction }, id) {
+    const range = imageNodes.range({ digest: id });
+    const totals = { nodes: 0, containers: 0, name: "" };
+    const rows = imageNodes.withFallback({ name: "", count: 1 });
+    for await (const page of rows.pages((read) => read(transaction), range, { limit: 1_000 })) {
+      totals.nodes += page.length;
+      totals.containers += page.reduce((sum, { value }) => sum + value.count, 0);
+    }
+    return totals.nodes === 0 ? null : totals;
+  },
+});
