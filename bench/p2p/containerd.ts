@@ -11,6 +11,8 @@ export interface Runtime {
   readonly socket: string;
   /** Downloads the image into the content store, which verifies every digest. */
   download(image: string): Promise<void>;
+  /** Deletes a blob from the content store. */
+  remove(digest: string): Promise<void>;
   /** Downloads and unpacks the image, and calls back between the two. */
   pull(image: string, onDownloaded: () => void): Promise<void>;
 }
@@ -47,6 +49,11 @@ export async function startContainerd(
   return {
     socket: at("socket"),
     download: async (image) => void (await ctr(["content", "fetch"], image).succeeded()),
+    async remove(digest) {
+      await node
+        .launch("ctr", ["--address", at("socket"), "content", "delete", digest])
+        .succeeded();
+    },
     async pull(image, onDownloaded) {
       const child = ctr(["images", "pull"], image);
       child.process.stdout?.on("data", (chunk) => {

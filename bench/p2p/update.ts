@@ -28,6 +28,7 @@ const figures = [
   { of: "seconds", unit: "s" },
   { of: "percent", unit: "% of the layer, sent for each node" },
   { of: "cpu", unit: "CPU s, all agents" },
+  { of: "floor", unit: "s, if every agent has the layer" },
 ] as const;
 
 type Round = Record<(typeof figures)[number]["of"], number>;
@@ -110,11 +111,17 @@ async function update(stage: Stage, [first, next]: Versions, build: Build): Prom
     const reference = await pushImage(stage, next);
     const before = { sent: sentBytes(), cpu: agents.cpuSeconds(), ms: performance.now() };
     await download(reference);
-    return {
+    const measured = {
       seconds: (performance.now() - before.ms) / 1000,
       percent: (100 * (sentBytes() - before.sent) * goodput) / nodes.length / next.bytes,
       cpu: agents.cpuSeconds() - before.cpu,
     };
+    // No transfer can be quicker than containerd's own work.
+    for (const { hash } of next.blobs.slice(1))
+      await Promise.all(runtimes.map((each) => each.remove(`sha256:${hash}`)));
+    const againMs = performance.now();
+    await download(reference);
+    return { ...measured, floor: (performance.now() - againMs) / 1000 };
   } finally {
     await agents.stop();
   }

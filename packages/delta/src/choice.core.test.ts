@@ -44,3 +44,22 @@ test("a link's speed counts concurrent transfers together, and leaves out idle t
   }
   assert.equal(Math.round((meter.bytesPerMs ?? 0) / 10), 100);
 });
+
+test("waits for a core during a transfer slow the rebuild, and not the link", () => {
+  let nowMs = 0;
+  const times = { ranMs: 0, waitedMs: 0 };
+  const meter = new LinkMeter({ monotonic: () => nowMs, threadTimes: () => ({ ...times }) });
+  const pass = (ranMs: number, waitedMs: number, idleMs: number): void => {
+    nowMs += ranMs + waitedMs + idleMs;
+    times.ranMs += ranMs;
+    times.waitedMs += waitedMs;
+  };
+  for (let round = 0; round < 4; round++) {
+    pass(5_000, 0, 0);
+    using transfer = meter.begin();
+    pass(100, 700, 200);
+    transfer.add(3e6);
+  }
+  assert.equal(Math.round((meter.bytesPerMs ?? 0) / 1_000), 10);
+  assert.equal(Math.round(meter.slowdown), 8);
+});

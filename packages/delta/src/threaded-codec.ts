@@ -42,6 +42,7 @@ export function createThreadedCodec(env: Env, options: ThreadedCodecOptions): De
   const idle = new Map<Worker, Timer>();
   const running = new Set<Promise<unknown>>();
   const closed = new AbortController();
+  /** For each ms of CPU time, so that one rebuild on a busy machine does not rule out all later ones. */
   let bytesPerMs = rebuiltBytesPerMs;
   /** The input of the tasks that run or wait. */
   let pendingBytes = 0;
@@ -86,15 +87,14 @@ export function createThreadedCodec(env: Env, options: ThreadedCodecOptions): De
     const worker = takeThread();
     const late = new AbortController();
     const timer = env.clock.timer(timeLimitMs(task), () => late.abort());
-    const beganMs = env.clock.monotonic();
     try {
       worker.postMessage(request);
-      const [result] = await withAnySignal([signal, late.signal], (either) =>
+      const [{ result, cpuMs }] = await withAnySignal([signal, late.signal], (either) =>
         once(worker, "message", { signal: either }),
       );
       rest(worker);
       if (result.ok && task.type === "apply" && task.size >= measuredBytesMin)
-        bytesPerMs = (bytesPerMs + task.size / (env.clock.monotonic() - beganMs)) / 2;
+        bytesPerMs = (bytesPerMs + task.size / Math.max(cpuMs, 1)) / 2;
       return result;
     } catch (error) {
       // The caller may close the files next, and their numbers are then used again.

@@ -10,5 +10,8 @@ export interface WorkerRequest {
 }
 
 parentPort?.on("message", ({ task, output }: WorkerRequest) => {
-  parentPort?.postMessage(runTask(task, (chunk) => writeFileSync(output, chunk)));
+  const before = process.threadCpuUsage();
+  const result = runTask(task, (chunk) => writeFileSync(output, chunk));
+  const { system, user } = process.threadCpuUsage(before);
+  parentPort?.postMessage({ result, cpuMs: (system + user) / 1000 });
 });

@@ -33,6 +33,15 @@ export interface Clock {
    * because its timers of 0 ms do the same.
    */
   readonly afterIo?: (fire: () => void) => void;
+  /** Returns null if the system does not report them. A virtual clock lacks this. */
+  readonly threadTimes?: () => ThreadTimes | null;
+}
+
+/** Totals of the calling thread. Only their differences count. */
+export interface ThreadTimes {
+  readonly ranMs: number;
+  /** The time in which the thread was ready to run, but got no core. */
+  readonly waitedMs: number;
 }
 
 export interface Timer {

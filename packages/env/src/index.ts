@@ -13,6 +13,7 @@ export type {
   MetricOptions,
   Metrics,
   Random,
+  ThreadTimes,
   Timer,
 } from "./env.ts";
 export {

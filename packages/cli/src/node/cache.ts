@@ -27,6 +27,8 @@ type CacheOptions = SettingsOptions &
 
 const waitMs = 15_000;
 const shownDigits = 12;
+/** The IDs of two deltas from the same layer have the same first 24 digits. */
+const shownDeltaDigits = 32;
 
 export function addCache(parent: Command, terminal: Terminal, role: Role): void {
   const cache = parent
@@ -75,7 +77,10 @@ async function listItems(terminal: Terminal, role: Role, options: CacheOptions):
   if (!items.ok) throw new CommandFailure(items.error);
   if (options.json === true) return printJson(terminal, items.value);
   const rows = items.value.map((item) => [
-    item.digest.slice(0, item.digest.indexOf(":") + 1 + shownDigits),
+    item.digest.slice(
+      0,
+      item.digest.indexOf(":") + 1 + (item.type === "delta" ? shownDeltaDigits : shownDigits),
+    ),
     item.type,
     `${formatBytes(item.bytes)}${item.complete ? "" : " (partial)"}`,
     item.lastUsed.replace(/\.\d+/, ""),

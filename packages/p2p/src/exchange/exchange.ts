@@ -42,6 +42,8 @@ export interface Exchange {
   isTracker?(link: Link, digest: Digest): boolean;
   /** The speed at which pieces arrive from all nodes together. Null if it is neither measured nor limited. */
   readonly downloadBytesPerMs?: number | null;
+  /** `LinkMeter.slowdown` of the same downloads. */
+  readonly slowdown?: number;
   /** Returns the open links to agents. */
   agentLinks?(): Link[];
   /** Returns the current memberships, for debug pages and status. */

@@ -148,6 +148,10 @@ class MeshExchange implements Exchange {
     return this.#requests.bytesPerMs;
   }
 
+  get slowdown(): number {
+    return this.#requests.slowdown;
+  }
+
   get announcements(): number {
     return this.#peers.announcements;
   }

@@ -97,6 +97,10 @@ export class PieceRequests {
     return Math.min(measured, (rate ?? Number.POSITIVE_INFINITY) / 1000);
   }
 
+  get slowdown(): number {
+    return this.#link.slowdown;
+  }
+
   /** Calls `deliver`, which passes an offer to the mesh, once the memory and rate limits allow. */
   whenRoom(deliver: () => void): void {
     if (this.#waiting.length < waitingMax) this.#waiting.push(deliver);

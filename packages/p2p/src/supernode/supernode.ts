@@ -102,6 +102,8 @@ export interface SupernodeDeps {
   readonly origin?: OriginHooks;
   /** Without it, the supernode makes and applies no deltas. */
   readonly loadCodec?: LoadCodec | undefined;
+  /** Reads a delta of the co-located registry. Returns null for any other registry. */
+  readonly readOwnDelta?: Source["readDelta"];
   readonly removeCached?: RemoveCached | undefined;
   /** Returns the evicted nodes. */
   readonly evicted?: () => Iterable<NodeId>;

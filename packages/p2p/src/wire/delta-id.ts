@@ -20,8 +20,17 @@ export function isDeltaId(id: Digest): boolean {
   return id.startsWith(prefix);
 }
 
+/** Returns the first digits of both digests, or null if `id` is not a delta's. */
+export function parseDeltaId(
+  id: Digest,
+): { readonly base: string; readonly target: string } | null {
+  if (!isDeltaId(id)) return null;
+  const at = (offset: number): string => id.slice(prefix.length + offset).slice(0, digits);
+  return { base: at(0), target: at(digits) };
+}
+
 /** Returns true if `id` names a delta from or to the blob. */
 export function isDeltaOf(id: Digest, blob: Digest): boolean {
-  const has = (offset: number): boolean => id.startsWith(startOf(blob), prefix.length + offset);
-  return isDeltaId(id) && !isDeltaId(blob) && (has(0) || has(digits));
+  const layers = parseDeltaId(id);
+  return layers !== null && !isDeltaId(blob) && Object.values(layers).includes(startOf(blob));
 }

@@ -254,11 +254,14 @@ test("removing a layer removes the deltas from it and to it", async (context) =>
     deepEqual(await pull("app", [tag, blob]), [200, 200]);
   }
   for (const [index, name] of ["a", "supernode"].entries()) {
-    const deltas = async (): Promise<number> =>
-      value(await listCache(cluster.at(name))).filter(({ type }) => type === "file").length;
-    equal(await deltas(), 1);
+    const deltas = async (): Promise<string[]> =>
+      value(await listCache(cluster.at(name))).flatMap(({ names, type }) =>
+        type === "delta" ? names : [],
+      );
+    const [from, to] = layers.map((version) => computeDigest(version).slice(7, 23));
+    deepEqual(await deltas(), [`from ${from} to ${to}`]);
     const items = layers.slice(index, index + 1).map((version) => computeDigest(version));
     value(await removeFromCache({ ...cluster.at(name), items, waitMs: 60_000 }));
-    equal(await deltas(), 0);
+    deepEqual(await deltas(), []);
   }
 });

@@ -7,7 +7,7 @@ import { err, errorCode, errorMessage, ok, type Result } from "@sampan/env";
 import type { Digest } from "@sampan/oci/model";
 import { readInventory } from "@sampan/p2p/pieces";
 import { readPrivateRecords, readPublicRecords } from "@sampan/p2p/source";
-import { isFileId } from "@sampan/p2p/wire";
+import { isFileId, parseDeltaId } from "@sampan/p2p/wire";
 import { pendingRemovals, requestRemoval } from "../cache/removals.ts";
 import { readFormat } from "../data-directory/data-directory.ts";
 
@@ -18,12 +18,12 @@ export interface CacheLocation {
 
 export interface CacheItem {
   readonly digest: Digest;
-  readonly type: "blob" | "manifest" | "file";
+  readonly type: "blob" | "manifest" | "file" | "delta";
   readonly bytes: number;
   readonly complete: boolean;
   /** An RFC 3339 time. */
   readonly lastUsed: string;
-  /** The public repositories and tags that the item is known under. */
+  /** The public repositories and tags that the item is known under, or the two layers of a delta. */
   readonly names: string[];
 }
 
@@ -83,8 +83,10 @@ async function readItems(cache: string): Promise<CacheItem[]> {
   for (const entry of await readInventory(cache)) {
     const { storedBytes: bytes, digest, isComplete: complete, usedMs } = entry;
     const lastUsed = new Date(usedMs).toISOString();
-    const type = isFileId(digest) ? "file" : "blob";
-    items.set(digest, { digest, type, bytes, complete, lastUsed, names: [] });
+    const delta = parseDeltaId(digest);
+    const type = delta ? "delta" : isFileId(digest) ? "file" : "blob";
+    const names = delta ? [`from ${delta.base} to ${delta.target}`] : [];
+    items.set(digest, { digest, type, bytes, complete, lastUsed, names });
   }
   const records = [...(await readPublicRecords(cache)), ...(await readPrivateRecords(cache))];
   for (const { bytes, confirmedMs, content, digest, type } of records) {

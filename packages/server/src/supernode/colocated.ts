@@ -115,5 +115,10 @@ function withOwnBlobs(
     isOwn: (registry: string) => names.has(registry.toLowerCase()),
   };
   const epochOf = (registry: string) => (deps.isOwn(registry) ? parts.registry.epoch() : null);
-  return { source: { ...createOwnSource(deps), epochOf }, pieces: createOwnPieces(env, deps) };
+  return {
+    source: { ...createOwnSource(deps), epochOf },
+    pieces: createOwnPieces(env, deps),
+    readOwnDelta: async (wanted, request, signal) =>
+      (deps.isOwn(wanted.registry) && (await own.readDelta?.(wanted, request, signal))) || null,
+  };
 }

@@ -62,6 +62,7 @@ export interface SupernodeDeps {
 export interface SupernodeStores {
   readonly source: Source;
   readonly pieces: PieceStore;
+  readonly readOwnDelta?: Source["readDelta"];
 }
 
 /** A source that does not respond at all fails after this long. One that is only slow gets longer. */

@@ -37,7 +37,7 @@ export interface DeltasDeps {
   readonly store: Pick<PieceStore, "find" | "list" | "usage">;
   readonly supernodes: Pick<Supernodes, "findDelta" | "ownerOf">;
   readonly pulls: Pick<Pulls, "rebuilt">;
-  readonly exchange: Pick<Exchange, "downloadBytesPerMs">;
+  readonly exchange: Pick<Exchange, "downloadBytesPerMs" | "slowdown">;
 }
 
 interface Plan {
@@ -45,6 +45,7 @@ interface Plan {
   readonly size: number;
   readonly bases: readonly Digest[];
   readonly linkBytesPerMs: number;
+  readonly slowdown: number;
 }
 
 type FoundDelta = MessageOf<"delta-found">;
@@ -52,8 +53,6 @@ type Outcome = "rebuilt" | "declined" | "failed";
 
 /** No core rebuilds more, so on a faster link the codec is not even loaded. */
 const rebuiltBytesPerMsMax = 100_000;
-/** The first node waits at least this long for a delta, which saves traffic even if it saves no time. */
-const waitMsMin = 3_000;
 /** The client gets no byte meanwhile, and containerd ends a pull after 5 minutes without progress. */
 const attemptMsMax = 200_000;
 /** If no piece of the delta arrives for this long, the layer is downloaded instead. */
@@ -127,7 +126,8 @@ export class Deltas {
     if (ticket === null || size < blobBytesMin || downloads.find(wanted.digest)) return null;
     // An unmeasured link may be a fast one, and the whole layer measures it.
     const linkBytesPerMs = exchange.downloadBytesPerMs ?? null;
-    if (linkBytesPerMs === null || linkBytesPerMs >= rebuiltBytesPerMsMax) return null;
+    const slowdown = exchange.slowdown ?? 1;
+    if (linkBytesPerMs === null || linkBytesPerMs >= rebuiltBytesPerMsMax / slowdown) return null;
     const ranked = this.#images.find(wanted)?.bases ?? [];
     if (ranked.length === 0 || size > store.usage.bytesMax) return null;
     if (!supernodes.ownerOf(wanted.digest)?.link?.supports("deltas")) return null;
@@ -135,7 +135,7 @@ export class Deltas {
     if (cached.some(({ digest, pieces }) => digest === wanted.digest && pieces > 0)) return null;
     const complete = new Set(cached.flatMap(({ digest, proved }) => (proved ? digest : [])));
     const bases = ranked.filter((base) => complete.has(base)).slice(0, deltaBasesMax);
-    return bases.length === 0 ? null : { wanted, size, bases, linkBytesPerMs };
+    return bases.length === 0 ? null : { wanted, size, bases, linkBytesPerMs, slowdown };
   }
 
   async #attempt(plan: Plan, signal: AbortSignal): Promise<Outcome> {
@@ -157,23 +157,23 @@ export class Deltas {
       timer.cancel();
     }
     this.#outcomes.add(1, { outcome });
-    const { linkBytesPerMs, wanted } = plan;
-    log.debug("considered a delta", { digest: wanted.digest, outcome, linkBytesPerMs });
+    const { linkBytesPerMs, slowdown, wanted } = plan;
+    log.debug("considered a delta", { digest: wanted.digest, outcome, linkBytesPerMs, slowdown });
     return outcome;
   }
 
   async #rebuild(plan: Plan, signal: AbortSignal): Promise<Outcome> {
     const { downloads, loadCodec, pulls } = this.#deps;
-    const { linkBytesPerMs, size, wanted } = plan;
+    const { linkBytesPerMs, size, slowdown, wanted } = plan;
     const codec = await loadCodec();
     /** Returns how long it pays to wait for a delta of this size. */
     const spareMs = (deltaBytes?: number): number => {
-      const applyMs = codec.applyMs(size);
+      const applyMs = codec.applyMs(size) * slowdown;
       const fitsMs = attemptMsMax / 2 - applyMs - (deltaBytes ?? 0) / linkBytesPerMs;
       return Math.min(savedMs({ size, deltaBytes, linkBytesPerMs, applyMs }), fitsMs);
     };
     if (spareMs() <= 0) return "declined";
-    const found = await this.#ask(plan, Math.ceil(Math.max(spareMs(), waitMsMin)), signal);
+    const found = await this.#ask(plan, Math.ceil(spareMs()), signal);
     if (found === null || spareMs(found.bytes) <= 0) return "declined";
     // A reader of ranges may have opened the layer meanwhile.
     if (downloads.find(wanted.digest)) return "declined";

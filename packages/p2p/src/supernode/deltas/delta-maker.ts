@@ -1,5 +1,6 @@
 // Makes each delta once, from two layers whose swarms are open, and stores it in the piece cache.
 
+import type { Scratch } from "@sampan/delta";
 import { deltaBytesMax, resemblance, sampleBytes } from "@sampan/delta/choice";
 import { type Env, errorCode, errorMessage, IoError, withAnySignal } from "@sampan/env";
 import { unlessAborted } from "@sampan/env/async";
@@ -8,20 +9,34 @@ import type { Digest } from "@sampan/oci/model";
 import type { Membership } from "../../exchange/exchange.ts";
 import type { HeldBlob, PieceStore } from "../../pieces/piece-store.ts";
 import { contentOf, type LoadCodec, storeWhole } from "../../pieces/whole-blobs.ts";
+import type { Source } from "../../source/source.ts";
+import type { BlobRequest } from "../../wire/messages.ts";
 import { readSwarm } from "../files/segment-reads.ts";
 import type { Swarms } from "../swarms/swarms.ts";
 import { DeltaCleanup } from "./delta-cleanup.ts";
 
 export interface DeltaMakerDeps {
   readonly loadCodec: LoadCodec;
+  /**
+   * Reads a delta of the co-located registry, which makes each only once for all of its clients. Those of
+   * other registries are not shared, because no digest verifies a delta.
+   */
+  readonly readOwnDelta?: Source["readDelta"];
   readonly pieces: Pick<PieceStore, "find" | "list">;
   readonly swarms: Pick<Swarms, "get" | "close" | "hold">;
 }
 
 export interface LayerPair {
   readonly id: Digest;
+  /** The request for the target, of a client that may pull both layers. */
+  readonly caller: BlobRequest;
   readonly base: Membership;
   readonly target: Membership;
+}
+
+interface Job {
+  readonly bytes: Promise<number | null>;
+  readonly beganMs: number;
 }
 
 /** While this many are in progress, further layers travel whole. */
@@ -39,7 +54,7 @@ export class DeltaMaker {
   readonly #env: Env;
   readonly #deps: DeltaMakerDeps;
   readonly #stopped: AbortSignal;
-  readonly #jobs = new Map<Digest, Promise<number | null>>();
+  readonly #jobs = new Map<Digest, Job>();
   readonly #useless: BoundedCache<Digest, true>;
   readonly #cleanup: DeltaCleanup;
 
@@ -62,15 +77,22 @@ export class DeltaMaker {
     return this.#jobs.has(id) || this.#deps.swarms.get(id) !== undefined;
   }
 
+  /** Returns how long the delta has been in progress. */
+  spentMs(id: Digest): number {
+    const nowMs = this.#env.clock.monotonic();
+    return nowMs - (this.#jobs.get(id)?.beganMs ?? nowMs);
+  }
+
   /** Resolves with the size of the cached delta, or null if there is none. Never rejects. */
   make(pair: LayerPair): Promise<number | null> {
     const { id } = pair;
     const shared = this.#deps.swarms.get(id)?.membership.held;
     if (shared?.proved) return Promise.resolve(shared.bytes);
     if (!this.#jobs.has(id) && this.#jobs.size >= jobsMax) return Promise.resolve(null);
-    return this.#jobs.getOrInsertComputed(id, () =>
-      this.#run(pair).finally(() => this.#jobs.delete(id)),
-    );
+    return this.#jobs.getOrInsertComputed(id, () => ({
+      beganMs: this.#env.clock.monotonic(),
+      bytes: this.#run(pair).finally(() => this.#jobs.delete(id)),
+    })).bytes;
   }
 
   async #run(pair: LayerPair): Promise<number | null> {
@@ -112,32 +134,44 @@ export class DeltaMaker {
   }
 
   /** Returns null if the delta saves little. */
-  async #make({ base, id, target }: LayerPair, signal: AbortSignal): Promise<number | null> {
+  async #make(pair: LayerPair, signal: AbortSignal): Promise<number | null> {
+    const { base, id, target } = pair;
     const baseStart = await readStart(base, 2 * sampleBytes, signal);
     if (resemblance(baseStart, await readStart(target, sampleBytes, signal)) < resemblanceMin)
       return null;
-    const codec = await this.#deps.loadCodec();
-    const { bytes } = target.held;
-    using stack = new DisposableStack();
-    const request = {
-      base: await contentOf(codec, await this.#hold(base, stack, signal), stack),
-      target: await contentOf(codec, await this.#hold(target, stack, signal), stack),
-      bytesMax: deltaBytesMax(bytes),
-    };
-    const made = await codec.make(request, signal);
-    if (!made.ok) {
-      if (made.error.code === "unavailable") throw new IoError("busy", made.error.message);
-      return null;
-    }
-    const delta = stack.use(made.value);
+    using delta = (await this.#readOwn(pair, signal)) ?? (await this.#compute(pair, signal));
+    if (delta === null) return null;
     // An operator may have removed one of the layers, together with its deltas.
     for (const { ended } of [base, target]) ended?.throwIfAborted();
     const held = await this.#deps.swarms.hold(id, delta.size);
     await storeWhole(held, delta);
     held.release();
-    const fields = { base: base.held.digest, digest: target.held.digest, bytes };
+    const fields = { base: base.held.digest, digest: target.held.digest, bytes: target.held.bytes };
     this.#env.log.info("made a delta", { ...fields, deltaBytes: delta.size });
     return delta.size;
+  }
+
+  async #readOwn(
+    { base, caller, target }: LayerPair,
+    signal: AbortSignal,
+  ): Promise<Scratch | null> {
+    const request = { base: base.held.digest, size: target.held.bytes, waitMs: jobMs };
+    const found = await this.#deps.readOwnDelta?.(caller, request, signal);
+    return found ? await (await this.#deps.loadCodec()).spool(found.chunks, found.bytes) : null;
+  }
+
+  async #compute({ base, target }: LayerPair, signal: AbortSignal): Promise<Scratch | null> {
+    const codec = await this.#deps.loadCodec();
+    using stack = new DisposableStack();
+    const request = {
+      base: await contentOf(codec, await this.#hold(base, stack, signal), stack),
+      target: await contentOf(codec, await this.#hold(target, stack, signal), stack),
+      bytesMax: deltaBytesMax(target.held.bytes),
+    };
+    const made = await codec.make(request, signal);
+    if (made.ok) return made.value;
+    if (made.error.code === "unavailable") throw new IoError("busy", made.error.message);
+    return null;
   }
 
   /** Waits until the layer is verified, and keeps its file open even if its swarm closes. */

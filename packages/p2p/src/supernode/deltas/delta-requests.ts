@@ -64,7 +64,7 @@ export class DeltaRequests {
       if (this.#maker.isUseless(id)) continue;
       const old = await this.#admit({ ...caller, digest: base });
       if (old === null) continue;
-      const pair = { id, base: old.membership, target: target.membership };
+      const pair = { id, caller, base: old.membership, target: target.membership };
       const bytes = await this.#waitFor(pair, deadlineMs);
       if (bytes === null) break;
       // The first registry of a layer is admitted without proof, until the digest is verified.
@@ -104,8 +104,11 @@ export class DeltaRequests {
     const check = (): void => {
       const nowMs = clock.monotonic();
       const bytesPerMs = (start.missingBytes - missing()) / (nowMs - start.ms);
+      const makeMs = pair.target.held.bytes / madeBytesPerMs;
       const leftMs =
-        missing() === 0 ? 0 : missing() / bytesPerMs + pair.target.held.bytes / madeBytesPerMs;
+        missing() === 0
+          ? Math.max(makeMs - this.#maker.spentMs(pair.id), 0)
+          : missing() / bytesPerMs + makeMs;
       if (nowMs + leftMs >= deadlineMs || leftMs < 0) resolve(null);
       else timer = clock.timer(checkMs, check);
     };

@@ -34,6 +34,7 @@ interface Plan {
   readonly base: Digest;
   readonly size: number;
   readonly linkBytesPerMs: number;
+  readonly slowdown: number;
 }
 
 /** The least recently used registry is measured again. */
@@ -41,8 +42,6 @@ const registriesMax = 256;
 const triedMax = 4_096;
 /** A read that is repeated within this time gets the layer itself. */
 const triedMs = 600_000;
-/** The registry gets at least this long to make a delta, which saves traffic even if it saves no time. */
-const waitMsMin = 3_000;
 /** Agents get no piece meanwhile, and wait for the source for four minutes at most. */
 const attemptMsMax = 120_000;
 
@@ -90,12 +89,12 @@ export class OriginDeltas {
     return read.ok ? ok(metered(read.value, meter)) : read;
   };
 
-  #plan(wanted: BlobRequest, size: number, { bytesPerMs }: LinkMeter): Plan | null {
+  #plan(wanted: BlobRequest, size: number, { bytesPerMs, slowdown }: LinkMeter): Plan | null {
     const found = this.#images.find(wanted);
     if (bytesPerMs === null || found?.size !== size || this.#tried.has(wanted.digest)) return null;
     const cached = this.#deps.pieces.list().filter(({ proved }) => proved);
     const base = found.bases.find((one) => cached.some(({ digest }) => digest === one));
-    return base === undefined ? null : { base, size, linkBytesPerMs: bytesPerMs };
+    return base === undefined ? null : { base, size, linkBytesPerMs: bytesPerMs, slowdown };
   }
 
   /** Returns null after any failure. */
@@ -125,16 +124,16 @@ export class OriginDeltas {
 
   async #rebuild(wanted: BlobRequest, plan: Plan, signal: AbortSignal): Promise<Scratch | null> {
     const { loadCodec, pieces, source } = this.#deps;
-    const { linkBytesPerMs, size } = plan;
+    const { linkBytesPerMs, size, slowdown } = plan;
     const codec = await loadCodec();
-    const applyMs = codec.applyMs(size);
+    const applyMs = codec.applyMs(size) * slowdown;
     const spareMs = Math.min(
       savedMs({ size, linkBytesPerMs, applyMs }),
       attemptMsMax / 2 - applyMs,
     );
     if (spareMs <= 0 || !(await this.#hasBase({ ...wanted, digest: plan.base }, signal)))
       return null;
-    const request = { base: plan.base, size, waitMs: Math.max(spareMs, waitMsMin) };
+    const request = { base: plan.base, size, waitMs: spareMs };
     const found = await source.readDelta?.(wanted, request, signal);
     if (!found || found.bytes / linkBytesPerMs + applyMs > attemptMsMax / 2) return null;
     if (savedMs({ size, deltaBytes: found.bytes, linkBytesPerMs, applyMs }) <= 0) return null;

@@ -68,6 +68,7 @@ export interface AgentRequestsDeps extends FileRequestsDeps, SegmentedFileDeps {
     DeltaRequestsDeps["swarms"];
   readonly pieces: PieceStore;
   readonly loadCodec?: DeltaRequestsDeps["loadCodec"] | undefined;
+  readonly readOwnDelta?: DeltaRequestsDeps["readOwnDelta"];
   readonly images: ImagePermissions;
   readonly lostAgents: LostAgents;
   readonly receipts: Pick<Receipts, "issue">;
