@@ -244,7 +244,8 @@ test("items are listed, and removed from running nodes", async (context) => {
 test("removing a layer removes the deltas from it and to it", async (context) => {
   const cluster = await createCluster(context);
   await cluster.supernode();
-  const pull = await cluster.agent("a", { downloadLimit: "1MiB" });
+  // The agent waits for the delta only as long as the whole layer would take.
+  const pull = await cluster.agent("a", { downloadLimit: "128KiB" });
   const layers = layerVersions(env.random, 600_000);
   for (const [index, version] of layers.entries()) {
     const [tag, blob] = [`manifests/build${index}`, `blobs/${computeDigest(version)}`];

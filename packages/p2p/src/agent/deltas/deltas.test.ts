@@ -216,6 +216,31 @@ test("a node does not wait for a late delta, which later nodes get", () =>
     ok((await pull(late, "v2", v2)) < 0.1);
   }));
 
+test("a node waits no longer for a delta than the whole layer would take", () =>
+  playUpdate(
+    async ({ clock, codec, made, node }) => {
+      const { make } = codec;
+      codec.make = (request) => clock.sleep(2_000).then(() => make(request));
+      const beganMs = clock.monotonic();
+      equal(await pull(node, "v2", v2), 1);
+      ok(clock.monotonic() - beganMs < 1_000);
+      await clock.sleep(2_000);
+      deepEqual(made, [v2.length]);
+    },
+    { rate: 4 * MiB },
+  ));
+
+test("a supernode does not make a delta that its own registry has", () =>
+  playUpdate(async ({ cluster, made, node }) => {
+    const own = await createMemoryCodec().make({ base: v1, target: v2, bytesMax: MiB });
+    cluster.readOwnDelta = async ({ digest }, { base }) =>
+      own.ok && base === computeDigest(v1) && digest === computeDigest(v2)
+        ? { bytes: own.value.size, chunks: own.value.read() }
+        : null;
+    ok((await pull(node, "v2", v2)) < 0.1);
+    deepEqual(made, []);
+  }));
+
 test("a node does not wait for a delta if the registry is slower than its link", () =>
   playUpdate(async ({ clock, cluster, node }) => {
     cluster.limitSource(100);

@@ -37,6 +37,7 @@ export interface Cluster {
   readonly evicted?: ReadonlySet<NodeId>;
   /** Without it, there are no deltas. */
   readonly loadCodec?: LoadCodec | undefined;
+  readonly readOwnDelta?: Source["readDelta"];
   /** The origin of files. */
   readonly files?: FileSource;
   /** What the nodes have saved for their next start, by name. */
@@ -146,6 +147,7 @@ export function runSupernode(
       ...(cluster.files === undefined ? {} : { files: cluster.files }),
       dialer: cluster.network.dialer(self),
       loadCodec: cluster.loadCodec,
+      readOwnDelta: async (...args) => (await cluster.readOwnDelta?.(...args)) ?? null,
       pieces,
     },
     { zone: "", uploadRate: null, supernodes: others, upstreams },

@@ -49,6 +49,7 @@ export class VirtualCluster {
   privateContentOf: Cluster["privateContentOf"];
   publicRecords: Cluster["publicRecords"];
   loadCodec: Cluster["loadCodec"];
+  readOwnDelta: NonNullable<Cluster["readOwnDelta"]> = async () => null;
   /** The download limit of agents started from now on, in bytes per second. */
   downloadRate: number | undefined;
   readonly #running = new Set<Running>();
