@@ -156,8 +156,17 @@ export class DeltaMaker {
     signal: AbortSignal,
   ): Promise<Scratch | null> {
     const request = { base: base.held.digest, size: target.held.bytes, waitMs: jobMs };
-    const found = await this.#deps.readOwnDelta?.(caller, request, signal);
-    return found ? await (await this.#deps.loadCodec()).spool(found.chunks, found.bytes) : null;
+    const { loadCodec, readOwnDelta } = this.#deps;
+    // This closes the response if the delta cannot be stored.
+    const over = new AbortController();
+    return await withAnySignal([signal, over.signal], async (until) => {
+      try {
+        const found = await readOwnDelta?.(caller, request, until);
+        return found ? await (await loadCodec()).spool(found.chunks, found.bytes) : null;
+      } finally {
+        over.abort();
+      }
+    });
   }
 
   async #compute({ base, target }: LayerPair, signal: AbortSignal): Promise<Scratch | null> {
