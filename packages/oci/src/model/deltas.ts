@@ -6,7 +6,8 @@
 //                                                   long. The same request without a body then waits again.
 //   POST _sampan/probe/DIGEST                       discards its body, with which the client times the link
 //
-// Both blobs are in the request's repository, so one permission covers them.
+// Both blobs are in the request's repository, so one permission covers them. A delta is sent only from one
+// of the listed bases.
 
 import { type Digest, parseDigest } from "./digest.ts";
 
@@ -17,6 +18,8 @@ export const deltaFormat = "1";
 export const deltaBasesMax = 8;
 /** A request waits no longer than this, so that no proxy takes it for a stalled one. */
 export const deltaWaitMsMax = 20_000;
+/** Nobody waits for the delta of layers whose starts have less than this share in common. */
+export const resemblanceMin = 0.1;
 /** A little more than a link meter needs for its first estimate. */
 export const linkProbeBytes = 1088 * 1024;
 

@@ -19,6 +19,7 @@ export {
   deltaWaitMsMax,
   linkProbeBytes,
   parseDeltaBases,
+  resemblanceMin,
 } from "./deltas.ts";
 export { type Annotations, type Descriptor, isAttestation, type Platform } from "./descriptor.ts";
 export type { Digest, DigestAlgorithm, Digester } from "./digest.ts";

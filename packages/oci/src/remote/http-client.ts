@@ -114,6 +114,8 @@ export interface HttpEnv {
   readonly tracer?: Tracer;
 }
 
+/** A read or a write on a connection that the server has closed. */
+const closedCodes: readonly (string | null)[] = ["ECONNRESET", "EPIPE"];
 const discardedBytesMax = 64 * 1024;
 const lenientParser = { insecureHTTPParser: true, maxHeaderSize: 300 * 1024 } as const;
 
@@ -324,7 +326,7 @@ function exchange(
   return new Promise((resolve, reject) => {
     outgoing.once("response", resolve);
     outgoing.once("error", (error) => {
-      const stale = outgoing.reusedSocket && errorCode(error) === "ECONNRESET";
+      const stale = outgoing.reusedSocket && closedCodes.includes(errorCode(error));
       reject(stale ? new StaleConnection("the connection was closed", { cause: error }) : error);
     });
     // Node emits no error for a destroyed request that still waits for a connection.

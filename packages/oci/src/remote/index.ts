@@ -26,8 +26,15 @@ export {
   platformsOf,
 } from "./copy/platform.ts";
 export { DeltaLink } from "./deltas/link.ts";
-export { chooseDelta, type DeltaRoute, openDelta, orWholeBlob } from "./deltas/receiving.ts";
-export type { DeltaPair, RemoteDelta, RemoteDeltas } from "./deltas/requests.ts";
+export { pollDelta, type RemoteDelta } from "./deltas/polling.ts";
+export {
+  type Attempt,
+  chooseDelta,
+  type DeltaRoute,
+  openDelta,
+  orWholeBlob,
+} from "./deltas/receiving.ts";
+export type { DeltaPair, RemoteDeltas } from "./deltas/requests.ts";
 export type { RemoteBlob } from "./distribution/blobs.ts";
 export { validNames } from "./distribution/lists.ts";
 export { BoundedList } from "./distribution/lists-limit.ts";

@@ -161,7 +161,7 @@ export function createRemote(env: Env, deps: RemoteDeps, options: RemoteOptions)
         cache,
       };
       return {
-        deltas: createRemoteDeltas(env, endpoint, http.isOffered),
+        deltas: createRemoteDeltas(endpoint, http.isOffered),
         getManifest: (reference, signal) => getManifest(endpoint, reference, signal),
         headManifest: (reference, signal, report) =>
           headManifest(endpoint, reference, { ...report, signal }),

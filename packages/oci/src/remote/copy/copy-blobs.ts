@@ -23,6 +23,8 @@ export interface CopyObserver {
   /** `bytes` is the blob's progress so far. It decreases if a retry resends data. */
   moved(blob: Descriptor, bytes: number): void;
   finished(blob: Descriptor, outcome: BlobOutcome): void;
+  /** A layer between two registries with deltas travels whole. */
+  noDelta?(blob: Descriptor, reason: string): void;
 }
 
 export interface Copying {
@@ -129,7 +131,9 @@ async function pushBlob(
   const isLocal = copying.plan.localBlobs?.has(blob.digest) === true;
   const holder = (isLocal ? null : mountFrom) ?? mounts?.find(blob.digest) ?? undefined;
   if (link !== undefined && !isLocal && holder === undefined) {
-    const deltaBytes = await orWholeBlob(copyDelta(copying, blob, signal), signal);
+    const deltaBytes = await orWholeBlob(copyDelta(copying, blob, signal), signal, (reason) =>
+      copying.observer.noDelta?.(blob, reason),
+    );
     if (deltaBytes !== null && (await isPresent(copying.target, blob, signal))) {
       copying.observer.moved(blob, blob.size);
       mounts?.add(blob.digest);

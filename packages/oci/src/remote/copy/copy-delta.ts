@@ -2,22 +2,21 @@
 // passes the bytes on.
 
 import { mayHaveDelta } from "@sampan/delta/choice";
-import { IoError } from "@sampan/env";
+import { err, IoError, ok } from "@sampan/env";
 import { type Descriptor, linkProbeBytes } from "../../model/index.ts";
-import { chooseDelta, type DeltaRoute, openDelta } from "../deltas/receiving.ts";
-import type { RemoteDelta } from "../deltas/requests.ts";
+import { type Attempt, chooseDelta, type DeltaRoute, openDelta } from "../deltas/receiving.ts";
 import type { CopySource } from "./copy-plan.ts";
 import type { CopyTarget } from "./copy-target.ts";
 
-/** Returns the size of the delta, or null if the blob must travel whole. */
+/** Returns the size of the delta. */
 export async function copyDelta(
   { source, target }: { readonly source: CopySource; readonly target: CopyTarget },
   blob: Descriptor,
   signal: AbortSignal,
-): Promise<number | null> {
+): Attempt<number> {
   const { link, limiter } = target;
   const [from, to] = [source.repository.deltas, target.repository.deltas];
-  if (!link || !from || !to?.isOffered() || !mayHaveDelta(blob)) return null;
+  if (!link || !from || !to?.isOffered() || !mayHaveDelta(blob)) return err(null);
   const limited = (stream: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> =>
     limiter?.throttle(stream, signal) ?? stream;
 
@@ -41,21 +40,24 @@ export async function copyDelta(
       ),
   };
   const pair = await chooseDelta(route, blob.digest, blob.size);
-  const delta = pair?.size === blob.size ? await openDelta(route, pair) : null;
-  if (pair === null || delta === null) return null;
-  const unread: RemoteDelta[] = [delta];
-  // A request is sent again after a challenge or a 429.
+  if (!pair.ok) return pair;
+  const delta = await openDelta(route, pair.value);
+  if (!delta.ok) return delta;
+  const { bytes } = delta.value;
+  const unread = [delta];
+  // A request is sent again after a challenge, a transient status or a broken connection.
   const open = async function* (): AsyncGenerator<Uint8Array> {
-    const next = unread.pop() ?? (await from.get(pair, 0, signal));
-    if (next?.bytes !== delta.bytes) {
-      next?.discard();
+    const next = unread.pop() ?? (await from.get(pair.value, 0, signal));
+    if (!next.ok || next.value.bytes !== bytes) {
+      if (next.ok) next.value.discard();
       throw new IoError("refused", `the source no longer has the delta of ${blob.digest}`);
     }
-    yield* limited(next.stream);
+    yield* limited(next.value.stream);
   };
   try {
-    return (await to.put(pair, { bytes: delta.bytes, open }, signal)) ? delta.bytes : null;
+    const stored = await to.put(pair.value, { bytes, open }, signal);
+    return stored.ok ? ok(bytes) : stored;
   } finally {
-    unread.pop()?.discard();
+    unread.pop()?.value.discard();
   }
 }

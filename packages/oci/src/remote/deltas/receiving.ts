@@ -1,10 +1,14 @@
 // Decides whether a blob travels as a delta, and from which base. Copies and proxy caches share it.
 
 import { blobBytesMin } from "@sampan/delta/choice";
-import { AssertionError } from "@sampan/env";
+import { AssertionError, err, errorMessage, ok, type Result } from "@sampan/env";
 import { type Digest, linkProbeBytes } from "../../model/index.ts";
 import type { DeltaLink, Timing } from "./link.ts";
-import type { DeltaPair, RemoteDelta, RemoteDeltas } from "./requests.ts";
+import type { RemoteDelta } from "./polling.ts";
+import type { DeltaPair, RemoteDeltas } from "./requests.ts";
+
+/** The error says why the blob travels whole. It is null if nobody could have expected a delta. */
+export type Attempt<Value> = Promise<Result<Value, string | null>>;
 
 export interface DeltaRoute {
   readonly source: RemoteDeltas;
@@ -21,43 +25,59 @@ const probedBytesMin = 4 * linkProbeBytes;
 /** Stands in for an unknown size. A link that is too fast for this is too fast for any blob. */
 const largeBytes = 2 ** 30;
 
-/** Returns null if the blob should travel whole. It does not wait for the source to make a delta. */
+const fastLink = err("the link is faster than a rebuild");
+
+/** Does not wait for the source to make a delta. */
 export async function chooseDelta(
   { source, link, signal, hasBase }: DeltaRoute,
   digest: Digest,
-  size: number = largeBytes,
-): Promise<DeltaPair | null> {
-  if (!source.isOffered() || size < blobBytesMin) return null;
-  if (link.isMeasured && link.savedMs(size) <= 0) return null;
+  knownSize: number | undefined,
+): Attempt<DeltaPair> {
+  const assumedSize = knownSize ?? largeBytes;
+  if (!source.isOffered() || assumedSize < blobBytesMin) return err(null);
+  if (link.isMeasured && link.savedMs(assumedSize) <= 0) return fastLink;
   const found = await source.listBases(digest, signal);
-  if (found === null) return null;
-  const mayProbe = !link.isMeasured && found.size >= probedBytesMin;
-  if (link.savedMs(found.size) <= 0 && !mayProbe) return null;
-  const held = await Promise.all(found.bases.map((base) => hasBase(base.digest)));
-  const base = found.bases[held.indexOf(true)];
-  return base === undefined ? null : { digest, size: found.size, base: base.digest };
+  if (!found.ok) return found;
+  const { size, bases } = found.value;
+  if (size !== (knownSize ?? size)) return err(`the source states a size of ${size} bytes`);
+  if (size < blobBytesMin) return err(null);
+  if (bases.length === 0) return err("the source offers no earlier version of the layer");
+  if (link.savedMs(size) <= 0) {
+    if (link.isMeasured) return fastLink;
+    if (size < probedBytesMin) return err("the link is not measured yet");
+  }
+  const held = await Promise.all(bases.map((base) => hasBase(base.digest)));
+  const base = bases[held.indexOf(true)];
+  if (base === undefined) return err("the receiver has none of the layer's earlier versions");
+  return ok({ digest, size, base: base.digest });
 }
 
-/** Waits for the delta for as long as that can pay. Returns null if the blob should travel whole. */
-export async function openDelta(route: DeltaRoute, pair: DeltaPair): Promise<RemoteDelta | null> {
+/** Waits for the delta for as long as that can pay. */
+export async function openDelta(route: DeltaRoute, pair: DeltaPair): Attempt<RemoteDelta> {
   const { source, link, signal } = route;
   if (!link.isMeasured && link.savedMs(pair.size) <= 0) await link.probe(route.probe);
   const waitMs = link.savedMs(pair.size);
-  const delta = waitMs > 0 ? await source.get(pair, waitMs, signal) : null;
-  if (delta === null || link.savedMs(pair.size, delta.bytes) > 0) return delta;
-  delta.discard();
-  return null;
+  if (waitMs <= 0) return fastLink;
+  const delta = await source.get(pair, waitMs, signal);
+  if (!delta.ok || link.savedMs(pair.size, delta.value.bytes) > 0) return delta;
+  delta.value.discard();
+  return err(`the delta of ${delta.value.bytes} bytes would save no time`);
 }
 
-/** Turns a failure into null. If its cause lasts, the transfer of the whole blob reports it. */
+/**
+ * Turns any failure into null, and passes its reason to `onWhole`. If the cause lasts, the transfer of the
+ * whole blob fails too.
+ */
 export async function orWholeBlob<Value>(
-  attempt: Promise<Value>,
+  attempt: Attempt<Value>,
   signal: AbortSignal,
+  onWhole: (reason: string) => void,
 ): Promise<Value | null> {
-  try {
-    return await attempt;
-  } catch (error) {
+  const result = await attempt.catch((error: unknown) => {
     if (signal.aborted || error instanceof AssertionError) throw error;
-    return null;
-  }
+    return err(errorMessage(error));
+  });
+  if (result.ok) return result.value;
+  if (result.error !== null) onWhole(result.error);
+  return null;
 }

@@ -1,6 +1,7 @@
 // What /v2/ and the proxy cache need of deltas. The delivery area implements it (ADR 0077).
 
 import type { Scratch } from "@sampan/delta";
+import type { Result } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
 import type { DeltaBase, Digest, RepositoryName } from "@sampan/oci/model";
 import type { BlobOf, FoundBlob } from "../blobs/blob-links.ts";
@@ -31,10 +32,10 @@ export interface Deltas {
     blob: BlobOf,
     isShown: (manifest: ManifestStat) => Promise<boolean>,
   ): Promise<DeltaBase[]>;
-  /** Returns the cached delta, which the caller must not dispose of, or null if it would save little. */
-  get(pair: BlobPair, waitMs: number): Promise<Scratch | "pending" | null>;
-  /** Returns the verified blob, or null if the delta is wrong or the registry is too busy. */
-  rebuild(request: Rebuild): Promise<Scratch | null>;
+  /** Returns the cached delta, which the caller must not dispose of, or the reason why there is none. */
+  get(pair: BlobPair, waitMs: number): Promise<Result<Scratch | "pending", string>>;
+  /** Returns the verified blob, or the reason why there is none. */
+  rebuild(request: Rebuild): Promise<Result<Scratch, string>>;
   /** Makes the deltas of a new image in advance, if a client has asked for bases in its repository. */
   notePush(repository: RepositoryName, manifest: Digest): void;
 }

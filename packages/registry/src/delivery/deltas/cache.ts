@@ -2,7 +2,7 @@
 // store refers to a delta, so it takes no quota, is in no backup and keeps no blob alive.
 
 import type { Scratch } from "@sampan/delta";
-import { type Env, errorMessage } from "@sampan/env";
+import { type Env, err, errorMessage, ok, type Result } from "@sampan/env";
 import { waitAtMost } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Store } from "@sampan/kv/txn";
@@ -31,6 +31,10 @@ const sweepMs = 60_000;
 const keyOf = ({ repository, base, target }: BlobPair): string =>
   `${repository} ${base.digest} ${target.digest}`;
 
+function fieldsOf({ repository, base, target }: BlobPair): Record<string, string> {
+  return { repository, digest: target.digest, base: base.digest };
+}
+
 export class DeltaCache {
   readonly #env: Env;
   readonly #store: Store;
@@ -54,7 +58,7 @@ export class DeltaCache {
   }
 
   /** The caller does not wait for blobs that look unrelated, but their delta is still tried. */
-  async get(pair: BlobPair, waitMs: number): Promise<Scratch | "pending" | null> {
+  async get(pair: BlobPair, waitMs: number): Promise<Result<Scratch | "pending", string>> {
     const key = keyOf(pair);
     const making = this.start(pair);
     if (making !== null) {
@@ -62,9 +66,13 @@ export class DeltaCache {
         isRelated ? making.done : undefined,
       );
       const outcome = await waitAtMost(this.#env, waitMs, Promise.race([settled, making.done]));
-      if (outcome === null) return "pending";
+      if (outcome === null) return ok("pending");
     }
-    return this.#entries.get(key)?.delta ?? null;
+    const entry = this.#entries.get(key);
+    if (entry !== undefined) return ok(entry.delta);
+    if (this.#useless.has(key)) return err("these blobs have no useful delta");
+    if (this.#making.has(key)) return err("the starts of these blobs have nothing in common");
+    return err("the registry cannot make the delta now; its log has the reason");
   }
 
   /** Returns null if there is nothing to wait for. */
@@ -73,7 +81,11 @@ export class DeltaCache {
     const running = this.#making.get(key);
     if (running !== undefined) return running;
     if (this.#entries.has(key) || this.#useless.has(key)) return null;
-    if (this.#isClosed || this.#making.size >= makingMax) return null;
+    if (this.#isClosed) return null;
+    if (this.#making.size >= makingMax) {
+      this.#noteSkipped(pair, `${makingMax} other deltas are waiting to be made`);
+      return null;
+    }
     const looksRelated = this.#coder.looksRelated(pair).catch(() => false);
     const done = looksRelated.then(() => this.#make(key, pair));
     this.#making.set(key, { looksRelated, done });
@@ -88,25 +100,34 @@ export class DeltaCache {
   }
 
   async #make(key: string, pair: BlobPair): Promise<void> {
-    const fields = { digest: pair.target.digest, base: pair.base.digest };
+    const { clock, log } = this.#env;
+    const startMs = clock.monotonic();
     try {
       const made = await this.#coder.make(pair);
       if (!made.ok) {
         if (made.error.code !== "unavailable") this.#useless.set(key, true);
-        this.#env.log.debug("made no delta", { ...fields, error: made.error.message });
+        this.#noteSkipped(pair, made.error.message);
       } else if (made.value.size > cacheBytesMax) {
         made.value[Symbol.dispose]();
         this.#useless.set(key, true);
+        this.#noteSkipped(pair, "the delta is larger than the cache");
       } else {
         this.#entries.set(key, { pair, delta: made.value });
         this.#planSweep();
+        const sizes = { bytes: pair.target.bytes, deltaBytes: made.value.size };
+        const durationMs = Math.round(clock.monotonic() - startMs);
+        log.info("made a delta", { ...fieldsOf(pair), ...sizes, durationMs });
       }
     } catch (error) {
       if (!this.#isClosed)
-        this.#env.log.warn("cannot make a delta", { ...fields, error: errorMessage(error) });
+        log.warn("cannot make a delta", { ...fieldsOf(pair), error: errorMessage(error) });
     } finally {
       this.#making.delete(key);
     }
+  }
+
+  #noteSkipped(pair: BlobPair, reason: string): void {
+    this.#env.log.info("made no delta", { ...fieldsOf(pair), reason });
   }
 
   #drop(key: string): void {

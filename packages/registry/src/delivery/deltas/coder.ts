@@ -6,6 +6,7 @@ import { deltaBytesMax, resemblance, sampleBytes } from "@sampan/delta/choice";
 import { type Env, err, IoError } from "@sampan/env";
 import { Semaphore } from "@sampan/env/async";
 import { memoryBudget } from "@sampan/env/memory";
+import { resemblanceMin } from "@sampan/oci/model";
 import { type BlobStore, streamBlobBody } from "../../base/index.ts";
 import type { BlobPair, FoundBlob, Rebuild } from "../../content/index.ts";
 
@@ -21,7 +22,6 @@ export const threadsMax = 2;
 const threadBytes = 150 * 1024 * 1024;
 /** The rest of the budget is left to transfers. */
 const budgetShareMax = 0.75;
-const resemblanceMin = 0.1;
 
 export function createCoder(
   env: Env,

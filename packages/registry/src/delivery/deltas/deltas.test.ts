@@ -1,8 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createMemoryCodec } from "@sampan/delta";
-import type { Tag } from "@sampan/oci/model";
-import type { DeltaPair, RemoteDeltas, RemoteRepository } from "@sampan/oci/remote";
+import type { DeltaBases, Tag } from "@sampan/oci/model";
+import {
+  bytesSource,
+  type DeltaPair,
+  type RemoteDeltas,
+  type RemoteRepository,
+} from "@sampan/oci/remote";
 import { buildIndex } from "@sampan/oci/testing";
 import { openDeltaWorld, push, type Version, versionsOf } from "./testing/delta-world.ts";
 
@@ -17,16 +22,21 @@ const pairOf = (base: Version, { layer }: Version): DeltaPair => ({
   size: layer.bytes.length,
 });
 
-async function fetchDelta(from: RemoteRepository, pair: DeltaPair): Promise<Buffer | null> {
-  const delta = await deltasOf(from).get(pair, waitMs);
-  return delta && Buffer.concat(await Array.fromAsync(delta.stream));
+async function listBases(from: RemoteRepository, { layer }: Version): Promise<DeltaBases | null> {
+  const found = await deltasOf(from).listBases(layer.digest);
+  return found.ok ? found.value : null;
 }
 
-function upload(to: RemoteRepository, pair: DeltaPair, delta: Uint8Array): Promise<boolean> {
+async function fetchDelta(from: RemoteRepository, pair: DeltaPair): Promise<Buffer | null> {
+  const delta = await deltasOf(from).get(pair, waitMs);
+  return delta.ok ? Buffer.concat(await Array.fromAsync(delta.value.stream)) : null;
+}
+
+async function upload(to: RemoteRepository, pair: DeltaPair, delta: Uint8Array): Promise<boolean> {
   async function* open(): AsyncGenerator<Uint8Array> {
     yield delta;
   }
-  return deltasOf(to).put(pair, { bytes: delta.length, open });
+  return (await deltasOf(to).put(pair, { bytes: delta.length, open })).ok;
 }
 
 async function makeDelta(base: Version, { layer }: Version): Promise<Buffer> {
@@ -44,7 +54,7 @@ for (const inMemory of [false, true]) {
     await push(app, "2", v2);
     assert.equal(world.hooks.made, 0);
     assert.ok(deltasOf(app).isOffered());
-    assert.deepEqual(await deltasOf(app).listBases(v2.layer.digest), {
+    assert.deepEqual(await listBases(app, v2), {
       size: v2.layer.bytes.length,
       bases: [{ digest: v1.layer.digest, size: v1.layer.bytes.length }],
     });
@@ -60,7 +70,7 @@ test("once a client has asked, the delta of a new image is made at its push", as
   const world = await openDeltaWorld(t);
   const app = world.repository("library/app");
   await push(app, "1", v1);
-  assert.deepEqual((await deltasOf(app).listBases(v1.layer.digest))?.bases, []);
+  assert.deepEqual((await listBases(app, v1))?.bases, []);
   await push(app, "2", v2);
   while (world.hooks.made < 1) await world.env.clock.sleep(10);
   assert.notEqual(await fetchDelta(app, pairOf(v1, v2)), null);
@@ -82,7 +92,7 @@ test("the base of an image in an index comes from the same platform", async (t) 
       (await app.putManifest({ type: "tag", tag: tag as Tag }, buildIndex(manifests).manifest)).ok,
     );
   }
-  const found = await deltasOf(app).listBases(v2.layer.digest);
+  const found = await listBases(app, v2);
   assert.deepEqual(
     found?.bases.map(({ digest }) => digest),
     [v1.layer.digest],
@@ -110,7 +120,7 @@ test("a delta needs both blobs in a repository that the caller may use", async (
   const delta = await fetchDelta(secret, pairOf(v1, v2));
   assert.ok(delta !== null);
   assert.equal(await fetchDelta(world.anonymous("secret/app"), pairOf(v1, v2)), null);
-  assert.equal(await deltasOf(world.anonymous("secret/app")).listBases(v2.layer.digest), null);
+  assert.equal(await listBases(world.anonymous("secret/app"), v2), null);
   assert.equal(await fetchDelta(open, pairOf(v1, v2)), null);
   assert.equal(await upload(open, pairOf(v1, v3), await makeDelta(v1, v3)), false);
   const next = await makeDelta(v2, v3);
@@ -126,7 +136,23 @@ test("an image that the pull policy denies is not offered as a base", async (t) 
   await world.api("PUT", "/projects/library", {
     metadata: { enable_content_trust_cosign: "true" },
   });
-  assert.deepEqual((await deltasOf(app).listBases(v2.layer.digest))?.bases, []);
+  assert.deepEqual((await listBases(app, v2))?.bases, []);
+  assert.equal(await fetchDelta(app, pairOf(v1, v2)), null);
+});
+
+test("a delta is made only from a base that the registry offers", async (t) => {
+  const world = await openDeltaWorld(t);
+  const app = world.repository("library/app");
+  await push(app, "1", v1);
+  await push(app, "2", v2);
+  assert.ok((await app.putBlob(v3.layer.digest, bytesSource(v3.layer.bytes))).ok);
+  const anonymous = world.anonymous("library/app");
+  for (const pair of [pairOf(v3, v2), pairOf(v2, v3), pairOf(v2, v2)])
+    assert.equal(await fetchDelta(anonymous, pair), null);
+  assert.equal(world.hooks.made, 0);
+  // Like a supernode, this client has not asked for the bases.
+  assert.notEqual(await fetchDelta(anonymous, pairOf(v1, v2)), null);
+  assert.match(world.logs.join(""), /"deltaBytes":\d+,"durationMs":\d+,"msg":"made a delta"/);
 });
 
 test("a cached delta is not served after its base is deleted", async (t) => {
@@ -135,7 +161,7 @@ test("a cached delta is not served after its base is deleted", async (t) => {
   await push(app, "2", v2);
   assert.notEqual(await fetchDelta(app, pairOf(v1, v2)), null);
   assert.ok((await app.deleteManifest({ type: "digest", digest: v1.image.manifest.digest })).ok);
-  assert.deepEqual((await deltasOf(app).listBases(v2.layer.digest))?.bases, []);
+  assert.deepEqual((await listBases(app, v2))?.bases, []);
   await app.deleteBlob(v1.layer.digest);
   assert.equal(await fetchDelta(app, pairOf(v1, v2)), null);
 });

@@ -2,7 +2,7 @@
 
 import type { DeltaCodec } from "@sampan/delta";
 import { rankBases } from "@sampan/delta/choice";
-import { type Env, errorCode, errorMessage } from "@sampan/env";
+import { type Env, err, errorCode, errorMessage, type Result } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Store } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
@@ -78,19 +78,20 @@ export async function openDeltas(
       );
     },
     async rebuild(request) {
-      if (rebuilds >= rebuildsMax) return null;
+      if (rebuilds >= rebuildsMax) return err(`${rebuildsMax} other rebuilds are in progress`);
       rebuilds++;
-      const failed = (error: string): null => {
+      // `error` may name a local path, so a client is told only the code.
+      const failed = (code: string, error: string): Result<never, string> => {
         env.log.warn("cannot rebuild a blob from a delta", { digest: request.digest, error });
-        return null;
+        return err(`cannot rebuild the blob from the delta (${code})`);
       };
       try {
         const rebuilt = await coder.rebuild(request);
-        return rebuilt.ok ? rebuilt.value : failed(rebuilt.error.message);
+        return rebuilt.ok ? rebuilt : failed(rebuilt.error.code, rebuilt.error.message);
       } catch (error) {
         const code = errorCode(error);
         if (code === null || code === "aborted" || code === "stalled") throw error;
-        return failed(errorMessage(error));
+        return failed(code, errorMessage(error));
       } finally {
         rebuilds--;
       }

@@ -1,6 +1,7 @@
 // Deltas between two real registries: in a copy, in replication and in a proxy cache.
 
 import assert from "node:assert/strict";
+import type { ServerResponse } from "node:http";
 import { type TestContext, test } from "node:test";
 import type { RepositoryName, Tag } from "@sampan/oci/model";
 import {
@@ -133,6 +134,18 @@ test("a copy sends the whole layer if the delta is wrong", async (t) => {
   await assertPulls(near.repository(name), "2", v2);
 });
 
+test("a copy repeats the upload of a delta if its connection is closed", async (t) => {
+  const { far, near } = await openPair(t);
+  let uploads = 0;
+  near.hooks.intercept = (request) => {
+    if (!request.url?.includes("/_sampan/deltas/") || ++uploads > 1) return false;
+    request.socket.destroy();
+    return true;
+  };
+  assert.ok((await copy(far, near, slowLink(far))) > 0);
+  assert.equal(readsOf(far, v2), 0);
+});
+
 for (const direction of ["push", "pull"]) {
   test(`a ${direction} policy limits only the delta's bytes, and reports the rest as saved`, async (t) => {
     const { far, near } = await openPair(t);
@@ -159,6 +172,7 @@ for (const direction of ["push", "pull"]) {
     stop.abort();
     await running;
     assert.equal(execution.status, "Succeed");
+    assert.doesNotMatch(owner.logs.join(""), /a layer travels whole/);
     assert.ok(execution.saved_by_deltas > 0.9 * v2.layer.bytes.length);
     const metric = `sampan_replication_delta_saved_bytes_total{policy="policy"} ${execution.saved_by_deltas}`;
     assert.ok((await owner.env.renderMetrics()).includes(metric));
@@ -170,7 +184,8 @@ for (const direction of ["push", "pull"]) {
 async function openCache(t: TestContext) {
   const { far, near } = await openPair(t);
   const pair = { base: v1.layer.digest, digest: v2.layer.digest, size: v2.layer.bytes.length };
-  (await far.repository(name).deltas?.get(pair, 120_000))?.discard();
+  const delta = await far.repository(name).deltas?.get(pair, 120_000);
+  if (delta?.ok) delta.value.discard();
   await addEndpoint(near, far);
   const metadata = { proxy_speed_kb: "32000" };
   await near.api("POST", "/projects", { project_name: "far", registry_id: 1, metadata });
@@ -206,6 +221,39 @@ test("a proxy cache downloads the whole layer if the delta is wrong", async (t) 
   assert.equal(readsOf(far, v2), 1);
 });
 
+const faults: [what: string, path: string, respond: (to: ServerResponse) => void, RegExp][] = [
+  ["the list of bases fails", "bases", (to) => to.writeHead(503).end(), /returned 503/],
+  ["the list of bases is a web page", "bases", (to) => to.end("<html>"), /malformed/],
+  ["the delta is late", "deltas", (to) => to.writeHead(202).end(), /not ready within \d+ ms/],
+  [
+    "the request for the delta is reset",
+    "deltas",
+    (to) => to.destroy(),
+    /_sampan\/deltas.* failed/,
+  ],
+  [
+    "the delta breaks off",
+    "deltas",
+    (to) => to.writeHead(200, { "content-length": 5_000 }).write("x", () => to.destroy()),
+    /interrupted/,
+  ],
+];
+for (const [what, path, respond, reason] of faults) {
+  test(`a proxy cache downloads the whole layer, and logs why, if ${what}`, async (t) => {
+    const { far, near, cache } = await openCache(t);
+    far.hooks.intercept = (request, response) => {
+      if (!request.url?.includes(`/_sampan/${path}/`)) return false;
+      respond(response);
+      return true;
+    };
+    await assertPulls(cache, "2", v2);
+    assert.equal(readsOf(far, v2), 1);
+    const line = near.logs.findLast((each) => each.includes("a layer travels whole")) ?? "";
+    assert.ok(line.includes(v2.layer.digest));
+    assert.match(line, reason);
+  });
+}
+
 test("a proxy cache downloads the whole layer if another rebuild takes long", async (t) => {
   const { far, near, cache } = await openCache(t);
   const [hasBegun, mayEnd] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
@@ -237,4 +285,18 @@ test("a proxy cache sends its client the first bytes while a layer is rebuilt", 
     await near.env.renderMetrics(),
     /cache_delta_saved_bytes_total{project="far"} 1\d{6}/,
   );
+});
+
+test("a proxy cache survives a failed read of the first bytes, and a hung one", async (t) => {
+  const { far, near, cache } = await openCache(t);
+  const isHung = Promise.withResolvers<void>();
+  near.hooks.beforeApply = () => isHung.promise;
+  far.hooks.intercept = (request, response) => {
+    if (request.headers.range === undefined) return false;
+    if (readsOf(far, v2) === 1) response.writeHead(502).end();
+    else isHung.resolve();
+    return true;
+  };
+  await assertPulls(cache, "2", v2).finally(isHung.resolve);
+  assert.equal(readsOf(far, v2), 2);
 });

@@ -1,8 +1,8 @@
 // Gets a blob from an upstream Sampan as a delta against one that the cache has.
 
 import type { Scratch } from "@sampan/delta";
-import { type Env, IoError } from "@sampan/env";
-import { waitAtMost } from "@sampan/env/async";
+import { type Env, err, errorMessage, IoError, withAnySignal } from "@sampan/env";
+import { sleepUnlessAborted } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
 import {
   type ByteRange,
@@ -13,6 +13,7 @@ import {
   type RepositoryName,
 } from "@sampan/oci/model";
 import {
+  type Attempt,
   chooseDelta,
   type DeltaLink,
   type DeltaPair,
@@ -59,8 +60,11 @@ export async function downloadAsDelta(
     return blob?.isDamaged === true ? null : blob;
   }
 
-  async function* readRange(range: ByteRange): AsyncGenerator<Uint8Array> {
-    const part = await upstream.getBlob(digest, { range, signal });
+  const onWhole = (reason: string): void =>
+    env.log.info("a layer travels whole", { repository, digest, reason });
+
+  async function* readRange(range: ByteRange, until = signal): AsyncGenerator<Uint8Array> {
+    const part = await upstream.getBlob(digest, { range, signal: until });
     if (!part.ok) throw new IoError("refused", part.error.message);
     yield* carry(part.value);
   }
@@ -74,30 +78,60 @@ export async function downloadAsDelta(
     probe: () => Array.fromAsync(readRange({ start: 0, end: linkProbeBytes })),
   };
 
-  async function rebuild(pair: DeltaPair): Promise<Scratch | null> {
+  async function rebuild(pair: DeltaPair): Attempt<Scratch> {
     const base = await findBase(pair.base);
-    const delta = base && (await openDelta(route, pair));
-    if (!delta) return null;
+    if (base === null) return err("the base has left the cache");
+    const opened = await openDelta(route, pair);
+    if (!opened.ok) return opened;
+    const delta = opened.value;
     const waitMs = Math.max(link.savedMs(pair.size, delta.bytes), 0);
     const request = { base, delta: carry(delta), digest, size: pair.size, waitMs, signal };
     const rebuilt = await deltas.rebuild(request).finally(() => delta.discard());
-    if (rebuilt !== null) download.onSaved(pair.size - delta.bytes);
+    if (rebuilt.ok) download.onSaved(pair.size - delta.bytes);
     return rebuilt;
   }
 
-  async function* assemble(pair: DeltaPair): AsyncGenerator<Uint8Array> {
-    const rebuilding = orWholeBlob(rebuild(pair), signal).then((blob) => ({ blob }));
+  /** Yields the start of the blob slowly until `over` aborts. A read that fails is tried again later. */
+  async function* trickle(size: number, over: AbortSignal): AsyncGenerator<Uint8Array> {
     let start = 0;
-    try {
-      while ((await waitAtMost(env, keepAliveMs, rebuilding)) === null) {
-        const end = Math.min(start + keepAliveBytes, pair.size - 1);
-        if (end > start) yield* readRange({ start, end });
-        start = end;
+    for (;;) {
+      await sleepUnlessAborted(env.clock, keepAliveMs, over);
+      const end = Math.min(start + keepAliveBytes, size - 1);
+      if (over.aborted || end === start) return;
+      const chunks = await withAnySignal([signal, over], (until) =>
+        Array.fromAsync(readRange({ start, end }, until)),
+      ).catch((error: unknown) => {
+        env.log.debug("cannot read the start of a blob", { digest, error: errorMessage(error) });
+        return [];
+      });
+      for (const chunk of chunks) start += chunk.length;
+      yield* chunks;
+    }
+  }
+
+  async function* assemble(pair: DeltaPair): AsyncGenerator<Uint8Array> {
+    const over = new AbortController();
+    const rebuilding = orWholeBlob(rebuild(pair), signal, onWhole);
+    const end = (): void => over.abort();
+    rebuilding.then(end, end);
+    let start = 0;
+    async function* counted(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+      for await (const chunk of chunks) {
+        start += chunk.length;
+        yield chunk;
       }
-      const { blob } = await rebuilding;
-      yield* blob?.read(start) ?? readRange({ start, end: pair.size });
+    }
+    try {
+      yield* counted(trickle(pair.size, over.signal));
+      const blob = await rebuilding;
+      try {
+        if (blob !== null) yield* counted(blob.read(start));
+      } catch (error) {
+        onWhole(`cannot read the rebuilt blob: ${errorMessage(error)}`);
+      }
+      if (start < pair.size) yield* readRange({ start, end: pair.size });
     } finally {
-      rebuilding.then(({ blob }) => blob?.[Symbol.dispose]()).catch(() => {});
+      rebuilding.then((blob) => blob?.[Symbol.dispose]()).catch(() => {});
     }
   }
 
@@ -113,7 +147,6 @@ export async function downloadAsDelta(
       throw new IoError("corrupt", `digest mismatch: the upstream's content is not ${digest}`);
   }
 
-  const pair = await orWholeBlob(chooseDelta(route, digest, download.size), signal);
-  if (pair === null || (download.size ?? pair.size) !== pair.size) return null;
-  return { bytes: pair.size, stream: verified(pair) };
+  const pair = await orWholeBlob(chooseDelta(route, digest, download.size), signal, onWhole);
+  return pair && { bytes: pair.size, stream: verified(pair) };
 }

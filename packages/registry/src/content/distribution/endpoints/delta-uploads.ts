@@ -40,8 +40,8 @@ export async function putDelta(context: DistributionContext, call: Call): Promis
   const received = Promise.withResolvers<void>();
   const delta = chunksOf(body, received.resolve);
   const storing = deltas.rebuild({ base, delta, digest, size }).then(async (rebuilt) => {
-    using blob = rebuilt;
-    if (blob === null) return noDelta("cannot rebuild the blob from the delta; upload it whole");
+    if (!rebuilt.ok) return noDelta(`${rebuilt.error}; upload the blob whole`);
+    using blob = rebuilt.value;
     return await storeRebuilt(context, call, digest, blob);
   });
   const forget = (): boolean => deltaUploads.get(key) === storing && deltaUploads.delete(key);

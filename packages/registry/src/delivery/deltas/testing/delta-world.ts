@@ -54,8 +54,10 @@ export interface DeltaWorldOptions {
 export type DeltaWorld = Awaited<ReturnType<typeof openDeltaWorld>>;
 
 export async function openDeltaWorld(t: TestContext, options: DeltaWorldOptions = {}) {
-  const stream = { write: () => {} };
-  const env = createNodeEnv({ service: "test", log: { level: "error", format: "json", stream } });
+  /** The lines of the log so far. */
+  const logs: string[] = [];
+  const stream = { write: (line: string) => void logs.push(line) };
+  const env = createNodeEnv({ service: "test", log: { level: "info", format: "json", stream } });
   if (options.budgetBytes !== undefined) setMemoryBudget(env, options.budgetBytes);
   const store = await openTestStore(env, { engine: createMemoryEngine(env, {}) });
   assert.ok((await initialise(env, store, { adminPassword: admin.password })).ok);
@@ -128,6 +130,7 @@ export async function openDeltaWorld(t: TestContext, options: DeltaWorldOptions 
     codec,
     hooks,
     requests,
+    logs,
     api,
     repository: (name: string) => asAdmin.repository(name as RepositoryName),
     anonymous: (name: string) => anonymous.repository(name as RepositoryName),

@@ -7,6 +7,7 @@ import { BoundedCache } from "@sampan/env/cache";
 import type { Store } from "@sampan/kv/txn";
 import { type Digest, formatReference, type RepositoryName, type Tag } from "@sampan/oci/model";
 import {
+  type CopyObserver,
   copyArtifact,
   createMountCache,
   type DeltaLink,
@@ -350,11 +351,22 @@ export class Transfers {
         existing: "replace",
         assumeChildren: true,
       },
-      { planned() {}, moved() {}, finished() {} },
+      this.#observer(destination),
     );
     if (!copied.ok) return copied;
     if (type === "reduced") await records.noteReduction(digest, content.digest);
     return ok(copied.value.bytes);
+  }
+
+  #observer(repository: RepositoryName): CopyObserver {
+    const policy = this.#deps.sides.policy.name;
+    return {
+      planned() {},
+      moved() {},
+      finished() {},
+      noDelta: ({ digest }, reason) =>
+        this.#env.log.info("a layer travels whole", { policy, repository, digest, reason }),
+    };
   }
 
   #uploadOptions(remote: RegistryConnection, destination: RepositoryName) {
@@ -483,7 +495,7 @@ export class Transfers {
           carryPushTime: true,
           assumeChildren: policy.direction === "push",
         },
-        { planned: () => ends.onPlanned?.(), moved() {}, finished() {} },
+        { ...this.#observer(destination), planned: () => ends.onPlanned?.() },
       );
       if (copied.ok && type === "reduced" && policy.direction === "push") {
         await this.#recordsOf(item, transfer).noteReduction(digest, content.digest);
