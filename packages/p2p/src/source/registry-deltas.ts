@@ -1,8 +1,8 @@
 // Reads a delta from a Sampan registry, with the client's own credential like any other read.
 
-import { deltaBytesMax } from "@sampan/delta/choice";
+import { err } from "@sampan/env";
 import { deltaPath } from "@sampan/oci/model";
-import { statedLength } from "@sampan/oci/remote";
+import { pollDelta } from "@sampan/oci/remote";
 import type { BlobRequest } from "../wire/messages.ts";
 import type { Ask } from "./registry-responses.ts";
 import type { DeltaRequest, FoundDelta } from "./source.ts";
@@ -17,16 +17,14 @@ export async function readDelta(
   signal: AbortSignal,
 ): Promise<FoundDelta | null> {
   const [path = "", pair] = deltaPath(wanted.digest, base).split("?");
-  for (let leftMs = Math.floor(waitMs); leftMs > 0; leftMs -= requestWaitMsMax) {
-    const query = `${pair}&wait=${Math.min(leftMs, requestWaitMsMax)}`;
-    const asked = await ask({ method: "GET", of: wanted, path, query, signal });
-    if (!asked.ok) return null;
-    const response = asked.value;
-    const bytes = statedLength(response) ?? 0;
-    if (response.status === 200 && bytes > 0 && bytes <= deltaBytesMax(size))
-      return { bytes, chunks: response.stream() };
-    response.discard();
-    if (response.status !== 202) return null;
-  }
-  return null;
+  const delta = await pollDelta(size, {
+    waitMs,
+    requestWaitMsMax,
+    async ask(wait) {
+      const query = `${pair}&wait=${wait}`;
+      const asked = await ask({ method: "GET", of: wanted, path, query, signal });
+      return asked.ok ? asked : err({ message: "the registry has sent no delta" });
+    },
+  });
+  return delta.ok ? { bytes: delta.value.bytes, chunks: delta.value.stream } : null;
 }

@@ -5,7 +5,7 @@ import { deltaBytesMax, resemblance, sampleBytes } from "@sampan/delta/choice";
 import { type Env, errorCode, errorMessage, IoError, withAnySignal } from "@sampan/env";
 import { unlessAborted } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
-import type { Digest } from "@sampan/oci/model";
+import { type Digest, resemblanceMin } from "@sampan/oci/model";
 import type { Membership } from "../../exchange/exchange.ts";
 import type { HeldBlob, PieceStore } from "../../pieces/piece-store.ts";
 import { contentOf, type LoadCodec, storeWhole } from "../../pieces/whole-blobs.ts";
@@ -47,8 +47,6 @@ const jobMs = 900_000;
 const uselessMax = 10_000;
 /** After a failure that may not last, the pair is not tried again for this long. */
 const retryMs = 60_000;
-/** Layers whose starts have less than this in common count as unrelated. */
-const resemblanceMin = 0.1;
 
 export class DeltaMaker {
   readonly #env: Env;
