@@ -44,6 +44,7 @@ export const systemResources = [
   "replication-adapter",
   "replication-policy",
   "robot",
+  "running",
   "scan-all",
   "scanner",
   "security-hub",

@@ -38,6 +38,7 @@ export const systemCatalogue: ReadonlySet<SystemPermission> = permissionsOf<Syst
   scanner: "read create delete list update",
   label: "read create delete update",
   "security-hub": "read list",
+  running: "list create",
   catalog: "read",
   quota: "read list update",
   robot: "create read list delete",
