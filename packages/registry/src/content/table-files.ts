@@ -9,6 +9,7 @@ export * as contentBlobsBlobRecords from "./blobs/blob-records.ts";
 export * as contentBlobsLayerLeases from "./blobs/layer-leases.ts";
 export * as contentBlobsLocations from "./blobs/locations.ts";
 export * as contentBlobsPieceHashes from "./blobs/piece-hashes.ts";
+export * as blocks from "./blocks/tables.store.ts";
 export * as storageDamage from "./damage/damage.store.ts";
 export * as storageDenied from "./damage/denied.store.ts";
 export * as storageSuspects from "./damage/suspects.store.ts";
