@@ -415,6 +415,12 @@ export {
   listDeletions,
   withReleasedQuota,
 } from "./repositories/repository-removal.ts";
+export {
+  formsOf,
+  runningDigestsOf,
+  runningDigestsOfMany,
+  runsAnything,
+} from "./running/running.store.ts";
 export * as contentTableFiles from "./table-files.ts";
 export {
   type History,
