@@ -179,7 +179,8 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   p2p-simulated  swarms of 100 to 15,000 nodes with faults, compared with the lower bound
   p2p-small      1 KB through an agent; a supernode with 5,000 nodes, and 1,000 concurrent requests
   p2p-update     containerd on --nodes N downloads the second version of an image, compared with 0.6.0
-                 (needs root and what deltas needs; --only second, unlimited or unrelated)
+                 (needs root and what deltas needs; --only second, unlimited or unrelated;
+                 a round of one workload takes two to four minutes)
   portal         time until the portal's lists show, on the data of management (needs chromium)
   production     two registries on PostgreSQL and SeaweedFS at a distance: requests, pushes, pulls, GC;
                  peers: 0.6.0 (default), harbor (default if HARBOR_URL is set; see registry), none

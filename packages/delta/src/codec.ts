@@ -28,7 +28,7 @@ export interface DeltaCodec {
   make(request: MakeRequest, signal?: AbortSignal): Promise<DeltaResult>;
   /** Returns the target only if it has the digest and the size. The delta may be untrusted. */
   apply(request: ApplyRequest, signal?: AbortSignal): Promise<DeltaResult>;
-  /** Estimates how long `apply` would take on a free core if it were called now, with its wait for a thread. */
+  /** Estimates how long `apply` would now take on a free core, with its wait for a thread. */
   applyMs(size: number): number;
   /** Stops the threads. Work in progress fails as `unavailable`. */
   close(): Promise<void>;
