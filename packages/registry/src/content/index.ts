@@ -96,16 +96,17 @@ export { findLocations, locationOwners } from "./blobs/locations.ts";
 export { heldBlobs } from "./blobs/manifest-blobs.ts";
 export { availableBlobs, trackOptionalBlobs } from "./blobs/optional-blobs.ts";
 export { mayHoldProgram } from "./blobs/programs.ts";
-export type { ContentFeature } from "./content-feature.ts";
 export {
   type Block,
   type BlockList,
   blockDigestsMax,
+  blockedPrefixes,
   blocksMax,
   listDigestsMax,
   readBlocks,
   readBlocksRevision,
 } from "./blocks/tables.store.ts";
+export type { ContentFeature } from "./content-feature.ts";
 export { describeUses, hasDamagedPart, isUsed } from "./damage/affected-images.store.ts";
 export { sumBlobBytes } from "./damage/blob-bytes.ts";
 export { readBlobOwnership } from "./damage/blob-ownership.store.ts";

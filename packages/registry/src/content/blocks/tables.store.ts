@@ -4,18 +4,29 @@ import type { Reader } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import { digest, fields, json, single, type Table, table, text } from "../../base/index.ts";
 
-export const blocksMax = 1_000;
+/** Half of this and of `listDigestsMax` is reserved for the registry's own blocks. */
+export const blocksMax = 2_000;
 /** The manifests and blobs of one block. Blobs beyond it are left out. */
 export const blockDigestsMax = 1_280;
 /** The manifests and blobs of all blocks, which every process keeps in memory. */
 export const listDigestsMax = 100_000;
 
 export interface BlockId {
-  readonly digest: Digest;
-  /** The only project in which a block from another registry applies. Empty means every repository. */
-  readonly project: string;
-  /** The registry from which the block came. It is empty for a block that was made here. */
+  /** The account or the endpoint through which the block came. It is empty for the registry's own. */
   readonly source: string;
+  readonly digest: Digest;
+}
+
+/** The repositories in which a block from another registry applies. */
+export interface BlockScope {
+  /** The start of their names, which ends with a slash. */
+  readonly prefix: string;
+  /** The project of the other registry. Only that one lifts the block. */
+  readonly origin: string;
+  /** The sending account may push only to the repositories that match these. */
+  readonly patterns?: readonly string[] | undefined;
+  /** The number of registries between this one and the one that made the block. */
+  readonly hops: number;
 }
 
 export interface BlockRecord {
@@ -26,13 +37,24 @@ export interface BlockRecord {
   readonly createdMs: number;
   /** The other manifests that are refused: those of the image's platforms, and its eStargz copies. */
   readonly manifests: readonly Digest[];
-  /** What caches should drop. Other images may share these blobs, so no request for one is refused. */
+  /** What caches should drop: the blobs that no other image has. No request for a blob is refused. */
   readonly blobs: readonly Digest[];
+  /** Only a block from another registry has them. */
+  readonly scopes?: readonly BlockScope[] | undefined;
 }
 
 export type Block = BlockId & BlockRecord;
 
-/** An unreadable record still blocks its digest. */
+/**
+ * Returns null for a block that applies everywhere. Otherwise it applies in all repositories whose names
+ * start with one of the results, and must refuse nothing elsewhere.
+ */
+export function blockedPrefixes({ source, scopes = [] }: Block): string[] | null {
+  if (source === "") return null;
+  return [...new Set(scopes.flatMap(({ prefix, patterns }) => (patterns ? [] : prefix)))];
+}
+
+/** An unreadable block of this registry still refuses its digest. Another registry sends its own again. */
 const damaged: BlockRecord = {
   image: "",
   reason: "the record of the block was damaged, and its reason is lost",
@@ -44,10 +66,13 @@ const damaged: BlockRecord = {
 
 export const blocks: Table<BlockId, BlockRecord> = table({
   prefix: ["blocks", 1],
-  key: fields({ digest, project: text, source: text }),
+  key: fields({ source: text, digest }),
   value: json<BlockRecord>(),
-  name: "the block of",
-  repair: () => damaged,
+  name: ({ digest }) => `the block of ${digest}`,
+  repair({ transaction, nowMs }) {
+    blocksRevision.put(transaction, null, { revision: `repaired-${nowMs}` });
+    return damaged;
+  },
 });
 
 /**
