@@ -14,8 +14,8 @@ export const clockNoun: Noun = {
       name: "confirm",
       description:
         "Confirm that the registry's clock is right after a leap. Until then, retention, the recycle " +
-        "bin and garbage collection leave the skipped time out of all ages: for a day, or for good " +
-        "after a leap of over four days. Requires an administrator.",
+        "bin and garbage collection leave the skipped time out of all ages. Without this command, " +
+        "that ends after a day, unless the leap was over four days. Requires an administrator.",
       notes: "It fails if the registry's clock differs from the given time by over a minute.",
       options: [
         {

@@ -49,9 +49,9 @@ export const rollOutsVerb: Verb = verb<Options>({
   name: "roll-outs",
   words: { "[IMAGE]": "a repository, an image with its tag or digest, or the ID of a roll-out" },
   description:
-    "Show how far images have reached the nodes. A repository limits the list. An image or an ID " +
-    "shows the latest such roll-out, with its slowest nodes. The exit code is 1 if a supernode " +
-    "cannot be read.",
+    "Show how far images have reached the nodes. Name a repository to list only its roll-outs. " +
+    "Name an image to see its latest roll-out, or an ID to see that one, with its slowest " +
+    "nodes. The exit code is 1 if a supernode cannot be read.",
   options: [
     {
       flags: "--nodes <STATE>",

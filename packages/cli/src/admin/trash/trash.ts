@@ -106,8 +106,9 @@ const purge = verb<PurgeOptions>({
   name: "purge",
   words: targetWord,
   description:
-    "Remove entries from the recycle bin permanently. Their bytes are deleted without a grace " +
-    "period. Needs a project administrator, and is audited.",
+    "Remove entries from the recycle bin permanently. A project as TARGET selects its " +
+    "whole bin. The bytes are deleted within seconds, unless other content uses them, a backup " +
+    "is running or garbage collection is paused. Needs a project administrator, and is audited.",
   options: [
     ...executionOptions,
     deletedProjectOption,
