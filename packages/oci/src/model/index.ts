@@ -122,6 +122,7 @@ export {
   runningNameBytesMax,
   withState,
 } from "./running.ts";
+export type { AgentReport, ChangesPage, ListsPage, RunningFeed } from "./running-feed.ts";
 export { statusTextWith } from "./status-text.ts";
 export type { TagState } from "./tag-version.ts";
 export {

@@ -53,6 +53,7 @@ import { type ContainerRuntime, RuntimePulls } from "./preheat/runtime-pulls.ts"
 import { withPullReports } from "./pulls/preheats.ts";
 import { Pulls } from "./pulls/pulls.ts";
 import { PassedBytes } from "./ranges/passed-bytes.ts";
+import { type ListRuntime, RunningReporter } from "./running/running-reporter.ts";
 import type { KnownNodeStore } from "./standby/neighbours.ts";
 import { Standby } from "./standby/standby.ts";
 import { RemoteStarts } from "./starts/remote-starts.ts";
@@ -118,6 +119,8 @@ export interface AgentDeps {
   readonly loadCodec?: LoadCodec | undefined;
   /** Without it, a preheat fills only the cache. */
   readonly runtime?: ContainerRuntime | undefined;
+  /** Without it, the agent does not report what runs on its node. */
+  readonly listRuntime?: ListRuntime | undefined;
 }
 
 export interface AgentOptions {
@@ -237,9 +240,10 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
       release: (digest) => downloads.release(digest),
     });
 
+  const running = deps.listRuntime && new RunningReporter(env, { list: deps.listRuntime, links });
   let grace: Timer | null = null;
   const follow = (): void => {
-    for (const part of [sharing, condition, reports, tags, pulls]) part?.announce();
+    for (const part of [sharing, condition, reports, tags, pulls, running]) part?.announce();
     grace?.cancel();
     if (hasSupernode()) downloads.setHasSupernode(true);
     else grace = env.clock.timer(supernodeGraceMs, () => downloads.setHasSupernode(false));
@@ -257,6 +261,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
         supernodes.run(signal),
         sharing?.run(signal),
         condition.run(signal),
+        running?.run(signal),
         reports.run(signal),
         tags.run(signal),
         runUpkeep(env, { ...readDeps, store, segments, supernodes, standby }, signal),

@@ -6,6 +6,7 @@
 //                     ├─ preheat reports ──► preheat-jobs
 //                     ├─ recorded starts ──► start-records
 //                     ├─ pull reports ─────► roll-outs
+//                     ├─ running images ───► running-lists
 //                     └─ tracker messages ─► swarms ─┬─► members, budget
 //                                                    └─► source-fetch ─► source
 //
@@ -15,7 +16,7 @@
 
 import { setMaxListeners } from "node:events";
 import type { Env } from "@sampan/env";
-import type { Digest } from "@sampan/oci/model";
+import type { Digest, RunningFeed } from "@sampan/oci/model";
 import { createMesh } from "../core/index.ts";
 import type { Exchange } from "../exchange/exchange.ts";
 import { createExchange } from "../exchange/mesh-exchange.ts";
@@ -54,6 +55,7 @@ import { Receipts } from "./roll-outs/receipts.ts";
 import { RollOuts } from "./roll-outs/roll-outs.ts";
 import type { RollOutReader } from "./roll-outs/status.ts";
 import { Roster } from "./roster.ts";
+import { RunningLists } from "./running/running-lists.ts";
 import { Activity } from "./status/activity.ts";
 import { type AgentPullStore, LostAgents } from "./status/lost-agents.ts";
 import type {
@@ -83,6 +85,7 @@ export interface Supernode {
   nodes(): readonly LinkedNode[];
   activity(): SupernodeActivity;
   readonly rollOuts?: RollOutReader;
+  readonly running?: RunningFeed;
   totals(): SupernodeTotals;
   /** Stops sharing a cached item. Returns false if a node is downloading it. */
   release(digest: Digest): boolean;
@@ -144,7 +147,7 @@ export function createSupernode(
   // Every request in flight adds a listener.
   setMaxListeners(0, ending.signal);
   const links = new Set<Link>();
-  const { activity, counted, receipts, rollOuts, swarmHooks } = createRecords(env, given);
+  const { activity, counted, receipts, rollOuts, running, swarmHooks } = createRecords(env, given);
   const closed = new ClosedRegistries(env, { ...counted, agents: links }, ending.signal);
   const observed = { ...counted, receipts, source: closed.source };
   const deps = { ...observed, source: withOriginDeltas(env, observed, () => swarms) };
@@ -171,8 +174,8 @@ export function createSupernode(
       verifier,
       mesh: createMesh({ ...meshOptions, seed: env.random.int(2 ** 32) }),
       others: (link, message) => {
-        if ([holders, starts, closed, swarms, rollOuts].some((part) => part.take(link, message)))
-          return;
+        const parts = [holders, starts, closed, swarms, rollOuts, running];
+        if (parts.some((part) => part.take(link, message))) return;
         if (message.type === "image-blocked") relayBlock(message);
         else if (message.type === "division") search.divided(link, message);
         else if (message.type === "condition") activity.reported(link, message);
@@ -234,6 +237,7 @@ export function createSupernode(
   return {
     preheat,
     rollOuts,
+    running,
     acceptStream: exchange.attachStream,
     accept(link) {
       if (link.role === "supernode") {
@@ -250,7 +254,7 @@ export function createSupernode(
         links.delete(link);
         agents.remove(link);
         activity.disconnected(link, reason);
-        for (const part of [rollOuts, swarms, holders, search]) part.gone(link);
+        for (const part of [running, rollOuts, swarms, holders, search]) part.gone(link);
         preheat.gone(link, reason);
       });
       exchange.attach(link);
@@ -282,7 +286,9 @@ export function createSupernode(
 }
 
 /** Creates the records of traffic and roll-outs. `counted` has the sources whose reads they count. */
-function createRecords({ clock }: Env, deps: SupernodeDeps) {
+function createRecords(env: Env, deps: SupernodeDeps) {
+  const { clock } = env;
+  const running = new RunningLists(env, { onStored: () => undefined });
   const activity = new Activity(clock);
   const receipts = new Receipts(clock, deps.signer);
   const rollOuts = new RollOuts(clock, {
@@ -306,7 +312,7 @@ function createRecords({ clock }: Env, deps: SupernodeDeps) {
     if (held instanceof BlobFile) countBlob(held.digest, added.fromSupernode);
   };
   const onNamed = (repository: string): void => rollOuts.namedBySwarm(repository);
-  return { activity, counted, receipts, rollOuts, swarmHooks: { onNamed, onReceived } };
+  return { activity, counted, receipts, rollOuts, running, swarmHooks: { onNamed, onReceived } };
 }
 
 function withOriginDeltas(env: Env, deps: SupernodeDeps, swarms: () => Swarms): Source {

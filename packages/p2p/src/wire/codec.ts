@@ -57,6 +57,7 @@ import {
 import { preheatForms } from "./preheat-messages.ts";
 import { referrersForms } from "./referrers-messages.ts";
 import { receipt, rollOutForms } from "./roll-out-messages.ts";
+import { runningForms } from "./running-messages.ts";
 import { standbyForms } from "./standby-messages.ts";
 import { startForms } from "./start-messages.ts";
 import { streamForms } from "./stream-messages.ts";
@@ -119,6 +120,7 @@ const forms: Forms<ControlMessage> = {
   ...holderForms,
   ...preheatForms,
   ...rollOutForms,
+  ...runningForms,
   ...standbyForms,
   ...startForms,
   ...streamForms,

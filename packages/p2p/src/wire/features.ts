@@ -15,6 +15,8 @@ const firstVersions = {
   "moved-tags": 7,
   /** Agents ask for deltas, and `pull-report` has the bytes that those have saved. */
   deltas: 7,
+  /** Agents report the running containers of their nodes. */
+  running: 7,
 } as const;
 
 /** The compression formats for pieces, best first. A node of release 0.6.0 may have only Brotli. */

@@ -21,6 +21,7 @@ import type { LoginMessage } from "./login-messages.ts";
 import type { PreheatMessage } from "./preheat-messages.ts";
 import type { ReferrersMessage } from "./referrers-messages.ts";
 import type { RollOutMessage } from "./roll-out-messages.ts";
+import type { RunningMessage } from "./running-messages.ts";
 import type { StandbyMessage } from "./standby-messages.ts";
 import type { StartMessage } from "./start-messages.ts";
 import type { StreamMessage } from "./stream-messages.ts";
@@ -100,6 +101,7 @@ export type Message =
   | StandbyMessage
   | PreheatMessage
   | RollOutMessage
+  | RunningMessage
   | StartMessage
   | StreamMessage
   /** The first message from each side. */

@@ -422,6 +422,7 @@ export {
   runningDigestsOfMany,
   runsAnything,
 } from "./running/running.store.ts";
+export { applyReports } from "./running/reports.store.ts";
 export * as contentTableFiles from "./table-files.ts";
 export {
   type History,

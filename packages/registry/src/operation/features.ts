@@ -18,6 +18,7 @@ import { createHealthFeature, type DiagnosisDeps, type HealthOptions } from "./h
 import { createInfrastructureFeature, type Infrastructure } from "./infrastructure/feature.ts";
 import { createJobChecks } from "./job-health/feature.ts";
 import { createKeysFeature } from "./keys/feature.ts";
+import { createRunningAgentsFeature } from "./running-agents/feature.ts";
 import type { StoreCheckDeps, StoreCheckOptions } from "./storage/check.ts";
 import { createScrubFeature, createStorageFeature } from "./storage/feature.ts";
 import { createSwarmActionsFeature, type JobPorts } from "./swarm-actions/feature.ts";
@@ -58,6 +59,7 @@ export function createOperationFeatures(
     createKeysFeature(env, deps),
     createInfrastructureFeature(env, deps.infrastructure),
     createSwarmActionsFeature(env, deps),
+    createRunningAgentsFeature(env, deps),
     createConfigurationFeature(deps),
     createAuditFeature(env, deps),
   ];

@@ -8,6 +8,22 @@ import { IoError } from "@sampan/env";
 const frameHeaderBytes = 5;
 const responseBytesMax = 256 * 1024 * 1024;
 
+/** containerd keeps the kubelet's containers in this namespace. */
+export const kubeletNamespace = "k8s.io";
+
+const statuses = { "not-found": "5", unimplemented: "12" } as const;
+
+/** Returns null if the service refuses the call with this status. */
+export function unlessStatus<Value>(
+  status: keyof typeof statuses,
+  calling: Promise<Value>,
+): Promise<Value | null> {
+  return calling.catch((error: unknown) => {
+    if (error instanceof IoError && error.cause === statuses[status]) return null;
+    throw error;
+  });
+}
+
 /** Encodes a protobuf message of length-delimited fields, which are numbered from 1. */
 export function encode(...fields: readonly (Buffer | string)[]): Buffer {
   return Buffer.concat(fields.map((value, index) => encodeField(index + 1, value)));
@@ -21,12 +37,13 @@ export function encodeField(number: number, content: Buffer | string): Buffer {
   return Buffer.concat([Buffer.from([...header, length]), value]);
 }
 
-/** Returns the messages of the response. Throws IoError `refused` with the service's error. */
+/** Returns the messages of the response. Throws IoError `refused` with the service's error and status. */
 export async function call(
   socket: string,
   path: string,
   message: Buffer,
   signal: AbortSignal,
+  namespace = kubeletNamespace,
 ): Promise<Buffer[]> {
   const connection = createConnection(socket);
   const session = connect("http://localhost", { createConnection: () => connection });
@@ -39,9 +56,9 @@ export async function call(
       const readStatus = (headers: IncomingHttpHeaders) => {
         const status = headers["grpc-status"];
         if (status === undefined) return;
+        const reason = `${headers["grpc-message"] ?? `gRPC status ${status}`}`;
         if (status === "0") isOk = true;
-        else
-          reject(new IoError("refused", `${headers["grpc-message"] ?? `gRPC status ${status}`}`));
+        else reject(new IoError("refused", reason, status));
       };
       connection.on("error", fail);
       session.on("error", fail);
@@ -50,8 +67,7 @@ export async function call(
         ":path": path,
         "content-type": "application/grpc",
         te: "trailers",
-        // containerd keeps the kubelet's containers in this namespace.
-        "containerd-namespace": "k8s.io",
+        "containerd-namespace": namespace,
       };
       const frame = Buffer.concat([Buffer.alloc(frameHeaderBytes), message]);
       frame.writeUInt32BE(message.length, 1);
@@ -124,6 +140,10 @@ export class Message {
 
   texts(field: number): string[] {
     return this.#all(field).map(String);
+  }
+
+  message(field: number): Message {
+    return new Message(this.#all(field).at(-1) ?? Buffer.alloc(0));
   }
 
   messages(field: number): Message[] {

@@ -7,6 +7,7 @@ import {
   type Agent,
   createAgent,
   type KnownNodeStore,
+  type ListRuntime,
   type MountKeyStore,
   openPulledNames,
   RuntimeStore,
@@ -25,6 +26,7 @@ import { formatAddress } from "../config/config.ts";
 import { createLazyOrigin } from "../lazy-origin.ts";
 import { defaultCacheBytes } from "./cache-size.ts";
 import { createRouteProbes, type RouteProbes } from "./route-probes.ts";
+import { openSavedState } from "./saved-state.ts";
 
 export interface RunningAgent {
   readonly agent: Agent;
@@ -48,6 +50,7 @@ export interface AgentDeps {
   readonly upstreamLists?: UpstreamListStore;
   readonly knownNodes?: KnownNodeStore;
   readonly mountKey?: MountKeyStore;
+  readonly listRuntime?: ListRuntime | undefined;
   /** The piece cache's directory, created if it is missing. */
   readonly directory: string;
   readonly isTemporary: boolean;
@@ -121,7 +124,7 @@ export async function openAgent(
   const tls = createDialer(env, identity, introduction);
   const dialer = member.followKeys?.(tls) ?? tls;
   const { node, verifier } = identity();
-  const socket = config.runtimeSocket?.replace(/^unix:\/\//, "");
+  const socket = runtimeSocketOf(config);
   const runtime = socket ? (await import("./cri.ts")).createImageService(socket) : undefined;
   const agent = createAgent(
     env,
@@ -133,6 +136,7 @@ export async function openAgent(
       publicContent,
       privateContent: cache.privateContent,
       runtime,
+      listRuntime: parts.listRuntime,
       pulledNames,
       unsentPulls: cache.unsentPulls,
       removeCached: cache.removeCached,
@@ -183,6 +187,25 @@ export async function openAgent(
     probes,
     piecesListen: server.address,
   };
+}
+
+/** Returns undefined if the agent has no runtime's socket. */
+export async function openRuntimeListing(
+  env: Env,
+  config: AgentConfig,
+  dataDirectory: string,
+  closers: Closers,
+): Promise<ListRuntime | undefined> {
+  const socket = runtimeSocketOf(config);
+  if (!socket) return undefined;
+  const { knownContainersFile } = await import("./running/known-containers.ts");
+  const { createRuntimeListing } = await import("./running/runtime-listing.ts");
+  const saved = await openSavedState(env, dataDirectory, knownContainersFile, closers);
+  return createRuntimeListing(env.clock, socket, saved);
+}
+
+function runtimeSocketOf({ runtimeSocket }: AgentConfig): string | undefined {
+  return runtimeSocket?.replace(/^unix:\/\//, "");
 }
 
 interface PeersPort {

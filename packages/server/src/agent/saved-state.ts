@@ -7,7 +7,7 @@ import type { KnownNodes, UpstreamLists } from "@sampan/p2p/agent";
 import type { Closers } from "../closers.ts";
 import { writeFileDurably } from "../data-directory/durable-file.ts";
 
-interface StateFile<Value> {
+export interface StateFile<Value> {
   readonly name: string;
   readonly description: string;
   readonly empty: Value;
@@ -48,7 +48,7 @@ export const mountKeyFile: StateFile<string> = {
   check: text,
 };
 
-function text<Text extends string>(value: Text): Text {
+export function text<Text extends string>(value: Text): Text {
   if (typeof value !== "string") throw new Error(`expected a string, found ${typeof value}`);
   return value;
 }

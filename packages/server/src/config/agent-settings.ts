@@ -118,8 +118,8 @@ export const agentSettings = {
   runtimeSocket: optional(file, {
     absent: "none",
     description:
-      "CRI socket of the container runtime, for `sampan preheat --pull`. containerd's is " +
-      "`/run/containerd/containerd.sock`. Access to it amounts to root on the node.",
+      "Socket of the container runtime, to report running images and for `sampan preheat --pull`. " +
+      "containerd's is `/run/containerd/containerd.sock`. Access to it amounts to root on the node.",
   }),
   adminListen: setting(orOff(address), {
     default: "127.0.0.1:4002",

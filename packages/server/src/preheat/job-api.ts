@@ -4,7 +4,8 @@
 //   GET /_ping      POST, GET /preheats        GET, DELETE /preheats/ID        earlier releases
 //
 // `GET /status` and `POST /ca/rotate` are Sampan's own, for a registry's P2P page and `sampan keys`.
-// So is everything under `/nodes` (node-api.ts) and `/roll-outs` (roll-out-requests.ts).
+// So is everything under `/nodes` (node-api.ts), `/roll-outs` (roll-out-requests.ts) and `/running`
+// (running-api.ts).
 
 import { createHash, timingSafeEqual } from "node:crypto";
 import type { IncomingMessage, ServerResponse } from "node:http";
@@ -19,6 +20,7 @@ import { failure, type Reply, readJson, wrongMethod } from "./job-reply.ts";
 import { parseJob, parseLegacyJob } from "./job-request.ts";
 import { formatJob, formatLegacyJob } from "./job-response.ts";
 import { type NodeApiDeps, routeNodes } from "./node-api.ts";
+import { routeRunning } from "./running-api.ts";
 
 export interface JobApiDeps {
   readonly preheater: Preheater;
@@ -76,6 +78,8 @@ async function route(
     if (request.method !== "GET") return wrongMethod("GET");
     return answerRollOutRequest(rollOuts, request.url ?? "");
   }
+  if (path.startsWith("/running/"))
+    return await routeRunning(nodes.supernode.running, path, request);
   if (path === "/ca/rotate") return await rotateCa(keys, request);
   if (/^\/nodes(\/|$)/.test(path)) return await routeNodes(nodes, path, request);
   const [, base, id] = /^\/(oapi\/v1\/jobs|preheats)(?:\/(\d{1,15}))?\/?$/.exec(path) ?? [];

@@ -17,7 +17,14 @@ import { formatJob } from "./job-response.ts";
 export interface Members {
   readonly supernode: Pick<
     RunningSupernode,
-    "activity" | "address" | "createToken" | "isEvicted" | "nodes" | "preheat" | "status"
+    | "activity"
+    | "address"
+    | "createToken"
+    | "isEvicted"
+    | "nodes"
+    | "preheat"
+    | "running"
+    | "status"
   >;
   evicted(): readonly string[];
 }

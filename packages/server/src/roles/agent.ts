@@ -18,7 +18,7 @@ import { createAgentGauges } from "../agent/agent-gauges.ts";
 import { statusOf } from "../agent/agent-status.ts";
 import { describeAgent } from "../agent/describe-agent.ts";
 import { clientStallMs, createMirrorServer } from "../agent/mirror-server.ts";
-import { openAgent, type RunningAgent } from "../agent/open-agent.ts";
+import { openAgent, openRuntimeListing, type RunningAgent } from "../agent/open-agent.ts";
 import { ClientPorts, passedDescriptors } from "../agent/restart/client-ports.ts";
 import {
   awaitPorts,
@@ -118,9 +118,12 @@ export async function runAgent(
     const upstreamLists = await openSavedState(env, directory.path, upstreamListsFile, closers);
     const knownNodes = await openSavedState(env, directory.path, knownNodesFile, closers);
     const mountKey = await openSavedState(env, directory.path, mountKeyFile, closers);
+    const listRuntime = isTemporary
+      ? undefined
+      : await openRuntimeListing(env, config, directory.path, closers);
     const running = await openAgent(
       env,
-      { ...parts, upstreamLists, knownNodes, mountKey, isTemporary, version },
+      { ...parts, upstreamLists, knownNodes, mountKey, listRuntime, isTemporary, version },
       closers,
     );
 

@@ -63,6 +63,7 @@ export async function linkInfrastructure(
     jobPorts: {
       remote,
       builtIn: () => supernode()?.jobPort ?? null,
+      builtInFeed: () => supernode()?.running ?? null,
       registryName: () => registryName(config, listen),
     },
   });

@@ -188,6 +188,7 @@ export async function openSupernode(
     nodes: () => supernode.nodes(),
     activity: () => supernode.activity(),
     rollOuts: supernode.rollOuts,
+    running: supernode.running,
     unlistedSources: guard.unlisted,
     preheat: supernode.preheat,
     run: async (signal) => {

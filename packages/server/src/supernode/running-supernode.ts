@@ -1,6 +1,7 @@
 // A supernode as the rest of its process sees it.
 
 import type { History } from "@sampan/env/history";
+import type { RunningFeed } from "@sampan/oci/model";
 import type { ClusterSync } from "@sampan/p2p/identity";
 import type {
   LinkedNode,
@@ -27,6 +28,7 @@ export interface RunningSupernode {
   nodes(): readonly LinkedNode[];
   activity(): SupernodeActivity;
   readonly rollOuts?: RollOutReader | undefined;
+  readonly running?: RunningFeed | undefined;
   unlistedSources?(): string[];
   readonly history: Pick<History, "read">;
   readonly preheat: Preheater;

@@ -25,6 +25,7 @@ import { type Agent, createAgent } from "../agent.ts";
 import type { MountKeyStore } from "../mirror/lazy-mounts.ts";
 import type { PulledNameStore } from "../mirror/pulled-names.ts";
 import type { ContainerRuntime } from "../preheat/runtime-pulls.ts";
+import type { ListRuntime } from "../running/running-reporter.ts";
 import type { KnownNodeStore } from "../standby/neighbours.ts";
 import type { UpstreamListStore } from "../supernodes/upstreams.ts";
 
@@ -58,6 +59,7 @@ export interface AgentSettings {
   readonly mountKey?: MountKeyStore;
   readonly pulledNames?: PulledNameStore | undefined;
   readonly runtime?: ContainerRuntime | undefined;
+  readonly listRuntime?: ListRuntime | undefined;
   /** In bytes per second. */
   readonly downloadRate?: number | undefined;
 }
@@ -99,6 +101,7 @@ export function runAgent(
       publicContent: publicContentOf(env, cluster, settings.name),
       runtimeStore: settings.runtimeStore,
       runtime: settings.runtime,
+      listRuntime: settings.listRuntime,
       keepSupernodes: () => undefined,
       upstreamLists: settings.upstreamLists,
       knownNodes: settings.knownNodes,

@@ -18,6 +18,7 @@ import { createMemorySource } from "../../source/index.ts";
 import { createMemoryNetwork } from "../../wire/index.ts";
 import type { Agent } from "../agent.ts";
 import type { ContainerRuntime } from "../preheat/runtime-pulls.ts";
+import type { ListRuntime } from "../running/running-reporter.ts";
 import type { UpstreamLists } from "../supernodes/upstreams.ts";
 import { type Got, get } from "./node.ts";
 import { type Cluster, MiB, type Running, runAgent, runSupernode } from "./parts.ts";
@@ -46,6 +47,7 @@ export class VirtualCluster {
   upstreamLists: UpstreamLists = [];
   /** The container runtime of agents started from now on. */
   runtime: ContainerRuntime | undefined;
+  listRuntime: ListRuntime | undefined;
   privateContentOf: Cluster["privateContentOf"];
   publicRecords: Cluster["publicRecords"];
   loadCodec: Cluster["loadCodec"];
@@ -94,6 +96,7 @@ export class VirtualCluster {
         upstreamLists,
         mountKey,
         runtime,
+        listRuntime: this.listRuntime,
         downloadRate,
       }),
     );

@@ -300,6 +300,15 @@ export const sampleMessages: { readonly [Type in MessageType]: MessageOf<Type> }
   "swarm-waits": { type: "swarm-waits", channel },
   "passed-through": { type: "passed-through", digest, bytes: 100 },
   "overdue-pulls": { type: "overdue-pulls", agesS: [700, 90_000] },
+  running: {
+    type: "running",
+    run: 7,
+    listing: 2 ** 33,
+    isWhole: true,
+    hasMore: false,
+    images: [{ digest, name: "registry.example/app:1", count: 9, containers: ["team/web-0/app"] }],
+    stored: [2 ** 47],
+  },
   "ask-list": { type: "ask-list", channel },
   "list-pending": { type: "list-pending", channel },
   "piece-list": {

@@ -5,6 +5,7 @@ import { hash } from "node:crypto";
 import { type Env, err, errorMessage, ok, type Result } from "@sampan/env";
 import { waitAtMost } from "@sampan/env/async";
 import { tryParseJsonObject } from "@sampan/env/parse";
+import type { RunningFeed } from "@sampan/oci/model";
 import type { ApiNodeManagement, ApiSwarmControl } from "../../base/index.ts";
 import type { RemoteSupernodes } from "../infrastructure/sources.ts";
 import { graceMs } from "../infrastructure/supernode-reads.ts";
@@ -14,6 +15,8 @@ export interface JobPorts {
   readonly remote: RemoteSupernodes | null;
   /** Returns the private port of the supernode in this process, or null if none runs. */
   builtIn(): { readonly url: string; readonly token: string } | null;
+  /** Returns the running images of that supernode's agents. */
+  builtInFeed?(): RunningFeed | null;
   /** Returns the host under which the nodes know this registry. */
   registryName(): string;
 }

@@ -4,6 +4,7 @@
 import { randomUUID } from "node:crypto";
 import { lstat } from "node:fs/promises";
 import { errorCode, errorMessage } from "@sampan/env";
+import { listUnpackedImages } from "../containerd-images.ts";
 import { createImageService } from "../cri.ts";
 import { call, encode, encodeField, Message } from "../grpc.ts";
 
@@ -130,7 +131,8 @@ export function createLazyNode(sockets: LazySockets): LazyNode & MountedLayers {
         };
       });
     },
-    images: () => listImages(containerd),
+    // CRI's own list lacks all earlier images if containerd has started before the snapshotter.
+    images: () => listUnpackedImages(containerd, pluginName),
     containers: () => listContainers(containerd),
     check: async (layer) => (await viewLayer(snapshotter, layer)).availability,
     async directoryOf(layer) {
@@ -201,32 +203,6 @@ async function viewLayer(
   } finally {
     await snapshotter(`${snapshotService}/Remove`, encode(pluginName, key)).catch(ignoreMissing);
   }
-}
-
-/** CRI's own list lacks all earlier images if containerd has started before the snapshotter. */
-async function listImages(containerd: Send): Promise<Image[]> {
-  const namesByDigest = new Map<string, string[]>();
-  // Image { name = 1, target = 3 { digest = 2 } }
-  for (const image of (await containerd(`${imageService}/List`)).messages(1)) {
-    const digest = image.messages(3)[0]?.text(2) ?? "";
-    namesByDigest.getOrInsert(digest, []).push(image.text(1));
-  }
-  // Info { digest = 1, labels = 5 }
-  const content = (await containerd("containerd.services.content.v1.Content/List")).messages(1);
-  const labels = new Map(content.map((info) => [info.text(1), [...info.map(5)]]));
-  const valuesOf = (digest: string, prefix: string): string[] =>
-    (labels.get(digest) ?? []).flatMap(([name, value]) => (name.startsWith(prefix) ? value : []));
-  return [...namesByDigest].flatMap(([digest, names]) => {
-    // The labels for garbage collection lead from an index through a manifest and a config to a snapshot.
-    const reached = new Set([digest]);
-    for (const each of reached) {
-      for (const child of valuesOf(each, "containerd.io/gc.ref.content.")) reached.add(child);
-    }
-    const isPulled = valuesOf(digest, "containerd.io/distribution.source.").length > 0;
-    return [...reached]
-      .flatMap((each) => valuesOf(each, `containerd.io/gc.ref.snapshot.${pluginName}`))
-      .map((chainId) => ({ names, chainId, isPulled }));
-  });
 }
 
 const criStates = { created: 0, exited: 2, sandboxNotReady: 1 };
