@@ -58,6 +58,7 @@ export const loneCommands = new Map<string, () => Promise<AddCommands>>([
         (await import("./artifact/signing-options.ts")).addSignAndVerify,
       ),
   ],
+  ["block", async () => noun((await import("./admin/block.ts")).blockNoun)],
   ["clock", async () => noun((await import("./admin/clock.ts")).clockNoun)],
   ["group", async () => noun((await import("./admin/group.ts")).groupNoun)],
   ["keys", async () => noun((await import("./admin/keys.ts")).keysNoun)],

@@ -14,6 +14,7 @@ import { gcNoun } from "./admin/gc.ts";
 import { groupNoun } from "./admin/group.ts";
 import { jobNoun } from "./admin/job.ts";
 import { keysNoun } from "./admin/keys.ts";
+import { blockNoun } from "./admin/block.ts";
 import { labelNoun } from "./admin/label.ts";
 import { ldapNoun } from "./admin/ldap.ts";
 import { memberNoun } from "./admin/member.ts";
@@ -115,6 +116,7 @@ function addCommands(program: Command, terminal: Terminal): void {
   for (const noun of [tagNoun, labelNoun]) addNoun(program, terminal, noun);
   for (const noun of [trashNoun, retentionNoun, webhookNoun]) addNoun(program, terminal, noun);
   for (const noun of [scanNoun, allowlistNoun, vexNoun, sbomNoun]) addNoun(program, terminal, noun);
+  addNoun(program, terminal, blockNoun);
   addKeygen(addNoun(program, terminal, trustNoun), terminal);
   program.commandsGroup("Files:");
   addGet(program, terminal);

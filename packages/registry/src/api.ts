@@ -39,6 +39,8 @@ type AnyRoute =
   | In<typeof import("./recovery/backup/status.api.ts")>
   | In<typeof import("./recovery/clocks/clocks.api.ts")>
   | In<typeof import("./recovery/replay/comparison.api.ts")>
+  | In<typeof import("./operation/blocks/blocks.api.ts")>
+  | In<typeof import("./remote/blocks/exchange.api.ts")>
   | In<typeof import("./operation/configuration/configuration.api.ts")>
   | In<typeof import("./recovery/copies/copies.api.ts")>
   | In<typeof import("./operation/damaged-records/repair.api.ts")>

@@ -38,6 +38,7 @@ import {
 import {
   type ContentFeature,
   type ConversionDeps,
+  createBlockGate,
   createContentArea,
   createDiskGuardFeature,
   createDistributionServices,
@@ -330,6 +331,7 @@ function createContentServices(
       pulls: counter,
       outcomes,
       pullPolicy: createPullPolicy(env, pullDeps),
+      blocks: createBlockGate(env, { store: unfenced, auth }),
       purges: createPurgeGate(env, unfenced),
       deltas,
       findMissHandler: proxyCache.findMissHandler,

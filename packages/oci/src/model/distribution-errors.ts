@@ -79,6 +79,7 @@ export const distributionErrors = {
     code: "PROJECTPOLICYVIOLATION",
     message: "the project's pull policy denies this image",
   },
+  blocked: { status: 451, code: "BLOCKED", message: "the image is blocked" },
   "manifest-in-use": {
     status: 412,
     code: "PRECONDITION",

@@ -81,7 +81,7 @@ export type { Authorization, Credentials } from "./requests/authorization.ts";
 export { createAuthorization } from "./requests/authorization.ts";
 export { parseChallenges, parseNextLink } from "./requests/challenge.ts";
 export { basePathOf } from "./requests/endpoint.ts";
-export type { RemoteFailure } from "./requests/failure.ts";
+export { isImageDenied, type RemoteFailure } from "./requests/failure.ts";
 export { LoginBackoff } from "./requests/login-backoff.ts";
 export { sendFollowing } from "./requests/redirects.ts";
 export { isTransferFault, isTransientStatus, readRetryAfter } from "./requests/retries.ts";

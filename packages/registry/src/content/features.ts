@@ -3,6 +3,7 @@
 import type { Env } from "@sampan/env";
 import { type ArtifactsDeps, createArtifactsFeature } from "./artifacts/feature.ts";
 import type { ListIndex } from "./artifacts/list-index/list-index.job.ts";
+import { createBlockCompletion } from "./blocks/completion.job.ts";
 import type { ContentFeature } from "./content-feature.ts";
 import type { CollectorOptions } from "./gc/collect.job.ts";
 import { createGcFeature } from "./gc/feature.ts";
@@ -35,6 +36,7 @@ export function createContentArea(
     createTagHistoryFeature(env, deps),
     createTrashFeature(env, deps),
     createImmutabilityFeature(),
+    { routes: [], loops: [createBlockCompletion(env, deps)] },
     createQuotasFeature(env, deps),
     createGcFeature(env, deps, options),
   ];

@@ -96,15 +96,25 @@ export { findLocations, locationOwners } from "./blobs/locations.ts";
 export { heldBlobs } from "./blobs/manifest-blobs.ts";
 export { availableBlobs, trackOptionalBlobs } from "./blobs/optional-blobs.ts";
 export { mayHoldProgram } from "./blobs/programs.ts";
+export { addBlock, type BlockChange, changeBlocks, liftBlock, mergeDigests, reasonOf, whyFull } from "./blocks/changes.store.ts";
+export { findBlockTarget } from "./blocks/contents.store.ts";
+export { createBlockGate, reasonToRefuse } from "./blocks/gate.ts";
 export {
   type Block,
-  type BlockList,
   blockDigestsMax,
   blockedPrefixes,
+  type BlockList,
+  type BlockRecord,
+  blocks as blockRecords,
+  type BlockScope,
   blocksMax,
+  blocksOrigin,
+  findBlock,
+  listBlocks,
   listDigestsMax,
   readBlocks,
   readBlocksRevision,
+  undoneBlocks,
 } from "./blocks/tables.store.ts";
 export type { ContentFeature } from "./content-feature.ts";
 export { describeUses, hasDamagedPart, isUsed } from "./damage/affected-images.store.ts";
@@ -190,6 +200,7 @@ export type { PieceLists } from "./distribution/piece-hashing.ts";
 export { createProjectCache, type ProjectCacheDeps } from "./distribution/project-cache.ts";
 export type { Pull, PullCheck } from "./distribution/pull-check.ts";
 export { withMinimum } from "./distribution/pull-checks.ts";
+export { pullDeniedReply } from "./distribution/endpoints/pull-denial.ts";
 export { createPullPolicy } from "./distribution/pull-policy.ts";
 export {
   failureReply,

@@ -2,7 +2,7 @@
 
 import type { Env } from "@sampan/env";
 import { bindChecks, type HealthCheck } from "@sampan/env/health";
-import type { Feature, SwarmKeys } from "../access/index.ts";
+import { type Feature, type SwarmKeys, withDeps } from "../access/index.ts";
 import {
   createLoopChecks,
   eventLogStuck,
@@ -13,6 +13,7 @@ import {
 import type { ContentFeature } from "../content/index.ts";
 import { hasHealthWebhook } from "../delivery/index.ts";
 import { createAuditFeature } from "./audit/feature.ts";
+import { blockRoutes } from "./blocks/blocks.api.ts";
 import { createConfigurationFeature } from "./configuration/feature.ts";
 import { createHealthFeature, type DiagnosisDeps, type HealthOptions } from "./health/feature.ts";
 import { createInfrastructureFeature, type Infrastructure } from "./infrastructure/feature.ts";
@@ -60,6 +61,7 @@ export function createOperationFeatures(
     createInfrastructureFeature(env, deps.infrastructure),
     createSwarmActionsFeature(env, deps),
     createRunningAgentsFeature(env, deps),
+    { routes: withDeps(deps, blockRoutes) },
     createConfigurationFeature(deps),
     createAuditFeature(env, deps),
   ];

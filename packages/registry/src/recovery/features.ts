@@ -10,6 +10,7 @@ import type { Stores } from "./lost-commits/evidence.ts";
 import { lostCommitsRoutes } from "./lost-commits/lost-commits.api.ts";
 import { lostCommits } from "./lost-commits/lost-commits.health.ts";
 import { skipLostNumbers } from "./numbers/skipping.ts";
+import { createBlockSaving } from "./replay/block-files.ts";
 import { comparisonRoutes } from "./replay/comparison.api.ts";
 import { unlistedPurges } from "./replay/comparison.health.ts";
 import { createComparison } from "./replay/comparison.job.ts";
@@ -27,7 +28,7 @@ export function createRecoveryFeatures(
         ...copiesRoutes,
         ...comparisonRoutes,
       ],
-      loops: [skipLostNumbers(env, { store, blobs }), createComparison(env, { store, blobs })],
+      loops: [skipLostNumbers(env, { store, blobs }), createComparison(env, { store, blobs }), createBlockSaving(env, { store, blobs })],
       healthChecks: [
         ...bindChecks({ store }, [lostCommits, unlistedPurges]),
         ...bindChecks({ clock: env.clock, canConfirm: true }, [clockLeap]),

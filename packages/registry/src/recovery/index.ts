@@ -9,3 +9,4 @@ export { openRecovery } from "./open.ts";
 export type { Renewable, Renewing } from "./renewal.ts";
 export { createPurgeGate } from "./replay/gate.ts";
 export * as recoveryTableFiles from "./table-files.ts";
+export { saveBlocks } from "./replay/block-files.ts";

@@ -2,6 +2,7 @@
 
 import type { Env } from "@sampan/env";
 import type { ContentFeature } from "../content/index.ts";
+import { createBlockExchangeFeature } from "./blocks/feature.ts";
 import { findProxyProjectUse } from "./proxy-cache/upstream-links.store.ts";
 import { createRegistriesFeature } from "./registries/feature.ts";
 import { createReplicationFeature } from "./replication/feature.ts";
@@ -25,6 +26,7 @@ export function createRemoteArea(
     createRoutingFeature(env, deps),
     createRegistriesFeature(env, deps, [findProxyProjectUse, usedByPolicy]),
     replication,
+    createBlockExchangeFeature(env, deps),
   ];
   return { features, replication: replication.replication };
 }

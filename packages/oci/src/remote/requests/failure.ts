@@ -27,6 +27,11 @@ export interface RemoteFailure {
   readonly tombstoneVersion?: number;
 }
 
+/** Returns true if the registry refuses the image itself, by a pull policy or a block. */
+export function isImageDenied({ status }: { readonly status?: number }): boolean {
+  return status === 412 || status === 451;
+}
+
 export const errorBodyBytesMax = 64 * 1024;
 const plainCharsMax = 200;
 

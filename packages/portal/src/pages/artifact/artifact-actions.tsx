@@ -11,6 +11,7 @@ import {
   Flame,
   History,
   ScanSearch,
+  ShieldBan,
   Tag,
   Trash2,
   X,
@@ -23,6 +24,8 @@ import { useProject, useSession } from "../../api/session.ts";
 import { batchOf } from "../../components/selection.ts";
 import { RowMenu } from "../../components/toolbar.tsx";
 import { tagHistoryLink } from "../../links.ts";
+import { BlockDialog } from "../blocks/block-dialog.tsx";
+import { useText as useBlockText } from "../blocks/messages.ts";
 import { useText as useSwarmText } from "../cluster/action-messages.ts";
 import { type CacheAction, CacheDialog } from "../cluster/cache-dialog.tsx";
 import { isScannable, shortDigest } from "./artifact-facts.ts";
@@ -34,7 +37,7 @@ import { useText } from "./messages.ts";
 import { AddTagDialog, RemoveTagDialog } from "./tag-dialogs.tsx";
 
 export type OpenAction = { readonly artifact: ApiArtifact } & (
-  | { readonly type: "addTag" | "labels" | "copy" | "delete" }
+  | { readonly type: "addTag" | "labels" | "copy" | "block" | "delete" }
   | { readonly type: "removeTag"; readonly tag: string }
   | { readonly type: CacheAction; readonly tag: string | undefined }
 );
@@ -46,6 +49,7 @@ export interface AllowedActions {
   readonly copy: boolean;
   readonly scan: boolean;
   readonly delete: boolean;
+  readonly block: boolean;
   /** Preheating, and the removal from the nodes' caches. */
   readonly caches: boolean;
 }
@@ -60,6 +64,7 @@ export function useAllowedActions(artifact?: ApiArtifact): AllowedActions {
     copy: user !== null || isAdmin,
     scan: can("scan:create") && (artifact === undefined || isScannable(artifact)),
     delete: can("artifact:delete"),
+    block: isAdmin,
     caches: isAdmin,
   };
 }
@@ -72,6 +77,7 @@ export interface ArtifactMenuProps extends ArtifactProps {
 export function ArtifactMenu({ repository, artifact, tag, onOpen }: ArtifactMenuProps): ReactNode {
   const t = useText();
   const swarmText = useSwarmText();
+  const blockText = useBlockText();
   const allowed = useAllowedActions(artifact);
   const params = artifactParams(repository, artifact.digest);
   const scan = useAction(() => send(`POST ${artifactRoute}/scan`, { params }), {
@@ -139,6 +145,15 @@ export function ArtifactMenu({ repository, artifact, tag, onOpen }: ArtifactMenu
         </>
       )}
       {allowed.delete && <Menu.Divider />}
+      {allowed.block && (
+        <Menu.Item
+          color="red"
+          leftSection={<ShieldBan size={15} />}
+          onClick={() => onOpen({ type: "block", artifact })}
+        >
+          {blockText("blockImage")}
+        </Menu.Item>
+      )}
       {allowed.removeTag && tag && (
         <Menu.Item
           color="red"
@@ -197,6 +212,8 @@ export function ActionDialog(props: ActionDialogProps): ReactNode {
         <CacheDialog action={action.type} image={{ repository, ...named }} onClose={onClose} />
       );
     }
+    case "block":
+      return <BlockDialog image={`${repository}@${action.artifact.digest}`} onClose={onClose} />;
     case "delete":
       return <DeleteDialog {...shared} onDeleted={onDeleted} />;
   }

@@ -6,6 +6,7 @@ import { ShieldAlert, ShieldBan } from "lucide-react";
 import { type ReactNode, useEffect, useRef } from "react";
 import { useJson } from "../../api/queries.ts";
 import { ErrorAlert } from "../../components/states.tsx";
+import { useText as useBlockText } from "../blocks/messages.ts";
 import { ScanControls } from "../security/scan-controls.tsx";
 import { isModel, isScannable } from "./artifact-facts.ts";
 import { type ArtifactProps, isBeingScanned } from "./artifact-queries.ts";
@@ -13,6 +14,7 @@ import { useText } from "./messages.ts";
 
 export function PolicyAlerts({ repository, artifact }: ArtifactProps): ReactNode {
   const t = useText();
+  const blockText = useBlockText();
   const params = artifactParams(repository, artifact.digest);
   const { data, error, refetch } = useJson(`GET ${artifactRoute}/policy-violations`, { params });
   // The end of a scan may change the verdict.
@@ -27,6 +29,13 @@ export function PolicyAlerts({ repository, artifact }: ArtifactProps): ReactNode
   // A model has no tab for scans before its first one.
   const offersScan = isModel(artifact) && !isScannable(artifact);
   return data?.map(({ policy, enforced, reason }) => {
+    if (policy === "block") {
+      return (
+        <Alert key={policy} color="red" icon={<ShieldBan size={18} />} title={blockText("isBlocked")} className="wrap-anywhere">
+          {reason.slice(reason.indexOf(": ") + 2)}
+        </Alert>
+      );
+    }
     const name = t(policy === "signature" ? "signaturePolicy" : "vulnerabilityPolicy");
     const cause = reason.replace(/^blocked by the \w+ policy: /, "");
     return (

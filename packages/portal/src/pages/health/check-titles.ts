@@ -69,6 +69,7 @@ const chinese: Readonly<Record<string, string>> = {
   "oidc-unreachable": "OIDC 提供商不可用",
   "registration-open": "访客可以自行注册账户",
   "registry-is-copy": "此镜像仓库是副本或可能是副本",
+  "replication-blocks": "封禁未能同步到副本",
   "replication-rules": "副本缺少拉取策略",
   "replication-failed": "定时复制失败",
   "replication-stuck": "复制停滞",

@@ -30,6 +30,10 @@ export const securityRoutes: RouteObject[] = [
         }),
       },
       {
+        path: "blocks",
+        lazy: async () => ({ Component: (await import("../blocks/blocks-page.tsx")).BlocksPage }),
+      },
+      {
         path: "signers",
         lazy: async () => ({
           Component: (await import("./signing/signers.tsx")).SystemSignersPage,

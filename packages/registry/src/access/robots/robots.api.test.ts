@@ -132,7 +132,7 @@ check("robots log in under the prefix that there is now", async (api) => {
 
 check("what robots can be given is shown to who may make some", async ({ call, addUser }) => {
   const all = (await call("GET /api/v2.0/permissions")).json;
-  assert.deepEqual([all.system.length, all.project.length], [72, 70]);
+  assert.deepEqual([all.system.length, all.project.length], [75, 70]);
   const own = (await call("GET /api/v2.0/permissions", await addUser("h", "projectAdmin"))).json;
   assert.deepEqual(Object.keys(own), ["project"]);
   const guest = await call("GET /api/v2.0/permissions", await addUser("g", "guest"));

@@ -29,6 +29,7 @@ export type ProjectResource = (typeof projectResources)[number];
 
 export const systemResources = [
   "audit-log",
+  "block",
   "catalog",
   "configuration",
   "garbage-collection",

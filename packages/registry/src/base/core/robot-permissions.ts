@@ -39,6 +39,7 @@ export const systemCatalogue: ReadonlySet<SystemPermission> = permissionsOf<Syst
   label: "read create delete update",
   "security-hub": "read list",
   running: "list create",
+  block: "list create delete",
   catalog: "read",
   quota: "read list update",
   robot: "create read list delete",

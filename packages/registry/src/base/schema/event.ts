@@ -9,6 +9,7 @@ export const auditResourceTypes = [
   "artifact",
   "artifact-label",
   "backup",
+  "block",
   "configuration",
   "cve-allowlist",
   "health-finding",

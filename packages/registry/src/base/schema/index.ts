@@ -12,6 +12,7 @@ export { type ApiErrors, apiBase, arrayOf, errorsSchema, pathParams, type Sent }
 export * from "./artifact.ts";
 export * from "./artifact-extras.ts";
 export * from "./backup.ts";
+export * from "./block.ts";
 export * from "./configuration.ts";
 export * from "./csv.ts";
 export * from "./error-codes.ts";

@@ -16,6 +16,7 @@ import {
   effectiveProject,
   policyViolationSchema,
 } from "../../base/index.ts";
+import { reasonToRefuse } from "../blocks/gate.ts";
 import type { PullCheck } from "../distribution/pull-check.ts";
 import { type Violation, violationsOf } from "../distribution/pull-policy.ts";
 import type { ManifestKinds } from "../manifests/manifest-kinds.ts";
@@ -61,6 +62,8 @@ async function list(
       }
       return all;
     });
+    const blocked = await reasonToRefuse(reader, repository, manifest);
+    if (blocked !== null) found.unshift({ policy: "block", reason: blocked, isEnforced: true });
     const violations = found.map(
       ({ policy, reason, isEnforced }): ApiPolicyViolation => ({
         policy,

@@ -2,7 +2,7 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import { digest, fields, json, single, type Table, table, text } from "../../base/index.ts";
+import { digest, fields, json, oneSnapshot, single, type Table, table, text } from "../../base/index.ts";
 
 /** Half of this and of `listDigestsMax` is reserved for the registry's own blocks. */
 export const blocksMax = 2_000;
@@ -100,10 +100,45 @@ export async function readBlocksRevision(reader: Reader): Promise<string> {
 }
 
 export async function readBlocks(reader: Reader): Promise<BlockList> {
-  const revision = await readBlocksRevision(reader);
+  return { revision: await readBlocksRevision(reader), blocks: await listBlocks(reader) };
+}
+
+/** Names this registry to its replicas. The first change of the list creates it. */
+export const blocksOrigin: Table<null, { readonly id: string }> = table({
+  prefix: ["blocks", 3],
+  key: single,
+  value: json<{ readonly id: string }>(),
+  name: "the name under which blocks are replicated",
+  ifDamaged: "absent",
+  repair: "delete",
+});
+
+export interface UndoneBlock {
+  /** Identifies the block, because the digest may be blocked again. */
+  readonly createdMs: number;
+  readonly undoneMs: number;
+}
+
+/** Keeps an undone block from coming back, through its file or from a replica that replicates back. */
+export const undoneBlocks: Table<Digest, UndoneBlock> = table({
+  prefix: ["blocks", 4],
+  key: digest,
+  value: json<UndoneBlock>(),
+  name: "the undone block of",
+  ifDamaged: "absent",
+  repair: "delete",
+});
+
+/** Reads the blocks in the range, in the order of their keys. */
+export async function listBlocks(reader: Reader, range = blocks.range()): Promise<Block[]> {
   const all: Block[] = [];
   const rows = blocks.withFallback(damaged);
-  for await (const page of rows.pages((read) => read(reader), blocks.range(), { limit: 100 }))
+  for await (const page of rows.pages(oneSnapshot(reader), range, { limit: 100 }))
     all.push(...page.map(({ id, value }) => ({ ...value, ...id })));
-  return { revision, blocks: all };
+  return all;
+}
+
+export async function findBlock(reader: Reader, id: BlockId): Promise<Block | null> {
+  const record = await blocks.withFallback(damaged).get(reader, id);
+  return record && { ...record, source: id.source, digest: id.digest };
 }

@@ -5,6 +5,7 @@ import type { Reader, Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import type { Auth } from "../../access/index.ts";
 import type { BlobCache, BlobStore } from "../../base/index.ts";
+import type { BlockGate } from "../blocks/gate.ts";
 import type { ManifestStat } from "../manifests/manifests.ts";
 import type { PullCounter } from "../pulls/pulls.job.ts";
 import type { ConcurrencyLimit, PerClientLimit } from "./concurrency-limit.ts";
@@ -44,6 +45,8 @@ export interface DistributionContext {
   /** If absent, a read does not count as use. */
   readonly noteLayerRead?: NoteLayerRead;
   readonly pullPolicy: PullPolicy;
+  /** If absent, no image is blocked. */
+  readonly blocks?: BlockGate | undefined;
   readonly deletions: DeletionGate;
   /** If absent, no request waits for lost purges. */
   readonly purges?: PurgeGate | undefined;

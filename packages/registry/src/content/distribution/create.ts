@@ -16,6 +16,7 @@ import {
   type OriginOf,
   type RequestOutcomes,
 } from "../../base/index.ts";
+import type { BlockGate } from "../blocks/gate.ts";
 import type { PullCounter } from "../pulls/pulls.job.ts";
 import type { OpenLocalRepository } from "../repositories/local-repository.ts";
 import { ConcurrencyLimit, PerClientLimit } from "./concurrency-limit.ts";
@@ -62,6 +63,8 @@ export interface DistributionDeps {
   readonly outcomes?: RequestOutcomes | undefined;
   /** If absent, every authorized pull is served. */
   readonly pullPolicy?: PullPolicy;
+  /** If absent, no image is blocked. */
+  readonly blocks?: BlockGate;
   /** If absent, no request waits for lost purges. */
   readonly purges?: PurgeGate;
   /** If absent, a miss is a 404 in every project. */
@@ -140,6 +143,7 @@ export function createDistributionServices(
     pulls: deps.pulls,
     noteLayerRead: createLayerReads(env, deps),
     pullPolicy: deps.pullPolicy ?? { check: () => null },
+    blocks: deps.blocks,
     deletions: createDeletionGate(env, deps.store),
     purges: deps.purges,
     findMissHandler: deps.findMissHandler,

@@ -63,6 +63,22 @@ export async function violationsOf(
   return first ?? [];
 }
 
+/**
+ * Replication compares tags by HEAD before it replaces or deletes them, also those of denied images.
+ * It gets no content in that way, and its account could replace the image.
+ */
+export async function isComparing(
+  auth: Pick<Auth, "may" | "personOf">,
+  { request, identity, repository }: Pick<Call, "request" | "identity" | "repository">,
+): Promise<boolean> {
+  const isReplication = Object.entries(uncountedHeaders).every(
+    ([name, value]) => headerOf(request, name) === value,
+  );
+  // A supernode's probe has the same headers, and its answer decides what the cache serves.
+  if (request.method !== "HEAD" || !isReplication || isProbe(request)) return false;
+  return auth.may(await auth.personOf(identity), repository, "push");
+}
+
 export function createPullPolicy(env: Env, deps: PullPolicyDeps): PullPolicy {
   const { auth } = deps;
   const kinds = createManifestKinds(deps);
@@ -83,23 +99,6 @@ export function createPullPolicy(env: Env, deps: PullPolicyDeps): PullPolicy {
   /** As in Harbor, a signing tool may fetch an image if its account may push the signature. */
   async function isSigning({ identity, repository, userAgent }: Pull): Promise<boolean> {
     if (!/cosign|notation/.test(userAgent)) return false;
-    return auth.may(await auth.personOf(identity), repository, "push");
-  }
-
-  /**
-   * Replication compares tags by HEAD before it replaces or deletes them, also those of denied images.
-   * It gets no content in that way, and its account could replace the image.
-   */
-  async function isComparing({
-    request,
-    identity,
-    repository,
-  }: Pick<Call, "request" | "identity" | "repository">): Promise<boolean> {
-    const isReplication = Object.entries(uncountedHeaders).every(
-      ([name, value]) => headerOf(request, name) === value,
-    );
-    // A supernode's probe has the same headers, and its answer decides what the cache serves.
-    if (request.method !== "HEAD" || !isReplication || isProbe(request)) return false;
     return auth.may(await auth.personOf(identity), repository, "push");
   }
 
@@ -145,7 +144,7 @@ export function createPullPolicy(env: Env, deps: PullPolicyDeps): PullPolicy {
       const found = name === null ? null : policyOf(name);
       if (found === null) return null;
       return Promise.resolve(found).then(async (policy) => {
-        if (policy === null || (await isComparing({ request, identity, repository }))) return null;
+        if (policy === null || (await isComparing(auth, { request, identity, repository }))) return null;
         const authorization = headerOf(request, "authorization");
         if ((await auth.scannedRepository(identity, authorization)) === repository) return null;
         const { project } = policy;

@@ -11,6 +11,7 @@ import {
   type ManifestKinds,
   type ManifestOf,
   type PullCheck,
+  reasonToRefuse,
   resolveLazyTag,
   statManifest,
 } from "../../content/index.ts";
@@ -112,6 +113,8 @@ export async function refusalOf(
   const judged = lazy?.copy === digest ? lazy.original : digest;
   const manifest = await statManifest(reader, repository, { type: "digest", digest: judged });
   if (manifest === null) return "the image was deleted";
+  const blocked = await reasonToRefuse(reader, repository, manifest);
+  if (blocked !== null) return blocked;
   const identity = { type: "token", name: preheatUser, access: [] } as const;
   const project = await effectiveProject(reader, stored);
   const pull = { project, repository, manifest, reader, kinds, identity, userAgent: "" };

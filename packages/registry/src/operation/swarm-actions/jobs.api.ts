@@ -23,7 +23,7 @@ import {
   swarmPreheatSchema,
   waitingText,
 } from "../../base/index.ts";
-import { type ManifestOf, statManifest } from "../../content/index.ts";
+import { type ManifestOf, reasonToRefuse, statManifest } from "../../content/index.ts";
 import { digestsMax, listImageDigests } from "./image-digests.ts";
 import { summarizeJob } from "./job-summary.ts";
 import { type JobPort, type Supernodes, whyUnusable } from "./supernodes.ts";
@@ -63,6 +63,10 @@ export const swarmJobRoutes = [
         Promise.all([findImage(reader, body), readReasonToWait(reader, "sends-by-rule")]),
       );
       if (!image.ok) return image.error;
+      const blocked = await read(context, (reader) =>
+        reasonToRefuse(reader, image.value.repository, image.value),
+      );
+      if (blocked !== null) return failed("precondition", `cannot preheat: ${blocked}`);
       if (hold !== null) return failed("precondition", `preheats are ${waitingText(hold)}`);
       const surveyed = await deps.supernodes.survey();
       const port = surveyed.find((each) => each.access !== "none")?.port;

@@ -6,7 +6,6 @@
 
 import { type Env, IoError } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
-import { computeDigest, digestHex } from "@sampan/oci/model";
 import {
   type BlobStore,
   cursors,
@@ -26,6 +25,7 @@ import {
   encodeRow,
   type Header,
   indexName,
+  installationFor,
   installationOf,
   partChars,
   partName,
@@ -65,7 +65,7 @@ export async function openBranch(deps: JournalDeps): Promise<Branch> {
     // Without the claim, this store's own branch would look like another installation's.
     throw new IoError("corrupt", "the record of the claim on the blob store is damaged");
   }
-  const installation = digestHex(computeDigest(Buffer.from(claim?.fingerprint ?? ""))).slice(0, 8);
+  const installation = installationFor(claim);
   const last = files.map(branchOf).at(-1);
   const isShared = async () => (await blobs.isContested?.()) === true;
 

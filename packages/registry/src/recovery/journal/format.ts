@@ -2,6 +2,7 @@
 
 import { gunzipSync, gzipSync } from "node:zlib";
 import { IoError } from "@sampan/env";
+import { computeDigest, digestHex } from "@sampan/oci/model";
 import type { Row, StoredEntry } from "./entries.core.ts";
 import type { Run } from "./state.core.ts";
 
@@ -19,6 +20,9 @@ export const indexName = (branch: string): string => `${branch}.index.gz`;
 export const partName = (run: string, part: number): string => `${run}.${padded(part)}.gz`;
 export const branchOf = (name: string): string => name.slice(0, name.indexOf("."));
 export const runOf = (part: string): string => part.split(".", 2).join(".");
+/** Identifies the installation that has this claim on the blob store. */
+export const installationFor = (claim: { readonly fingerprint: string } | null | undefined): string =>
+  digestHex(computeDigest(Buffer.from(claim?.fingerprint ?? ""))).slice(0, 8);
 export const installationOf = (branch: string): string => branch.slice(11, 19);
 
 /** Returns the name of a branch that sorts after `last`. */

@@ -1,7 +1,7 @@
 // The replay of the journal (docs/development/recovery.md) repeats what lost commits had done to close access
 // or withdraw content: after a failover, after the restore of a backup's metadata, and in a rebuild.
 //
-//   finding   closes projects, and lists the purges; pulls of older manifests wait for it (gate.ts)
+//   finding   blocks images, closes projects, and lists the purges; pulls of older manifests wait for it (gate.ts)
 //   purging   deletes the listed manifests, which pulls no longer find
 //
 // The cut orders a purge after the store's own push, and the event log shows the pushes since, so a clock
@@ -36,6 +36,7 @@ import { installationOf } from "../journal/format.ts";
 import { type ObjectRows, openJournal } from "../journal/reader.ts";
 import type { Target } from "../target.store.ts";
 import { closeAgain } from "./access.store.ts";
+import { blockAgain } from "./block-files.ts";
 import { type DeletionRequest, LostDeletions, type OnRepeated } from "./deletions.ts";
 import { type ComparisonDeps, openLostRows, readPages } from "./lost-rows.ts";
 import { advance, whileUnchanged } from "./progress.store.ts";
@@ -74,7 +75,9 @@ export async function replay(
     if (comparison.phase === "purging" && !mustWait)
       await purgeListed(env, store, comparison, options);
   }
-  if (request === undefined || request.wasEmpty) return;
+  if (request === undefined) return;
+  await blockAgain(env, deps, request.target.write, null);
+  if (request.wasEmpty) return;
   // The store may be older than its cut shows, so this reads the whole journal and compares times.
   const deletions = new LostDeletions(env, store, { ...options, ...request });
   for await (const { objects } of readPages(await openJournal(deps.blobs.sideFiles))) {
@@ -121,16 +124,18 @@ async function find(
 ): Promise<Comparison> {
   const { signal, request } = options;
   const { cut } = comparison;
+  const write: Write = (body) => whileUnchanged(deps.store, comparison, body);
+  const trustsAll = request !== undefined || cut.branch === "";
+  const hasBlocked = await blockAgain(env, deps, write, trustsAll ? null : installationOf(cut.branch));
+  if (hasBlocked && !request) await env.clock.sleep(revalidateMs);
   const lost = await openLostRows(deps, cut);
   // The branch of another store may be that of a staging copy, whose decisions mean nothing here.
   // Restored metadata has no cut, and so does not know which branches were its own.
-  const trustsAll = request !== undefined || cut.branch === "";
   const areOwn = lost.journal.branches.map(
     ({ name }) => trustsAll || installationOf(name) === installationOf(cut.branch),
   );
   const isTrusted = (row: ObjectRows[number]) =>
     areOwn[row.branch] || !(isPurge(row) || isProject(row));
-  const write: Write = (body) => whileUnchanged(deps.store, comparison, body);
   let dueMs = env.clock.monotonic() + progressEveryMs;
   for await (const { objects, lastKey } of lost.pages(comparison.after)) {
     signal.throwIfAborted();

@@ -1,14 +1,16 @@
 // Turns a failed fetch into a /v2/ response. The upstream's own text is not passed on, because it may
 // describe a network or an account that the client must not see.
 
+import { distributionErrors } from "@sampan/oci/model";
 import {
   failureReply,
   quotaExceededReply,
   type Reply,
+  reasonOf,
   tooBusyReply,
   tryAgainReply,
 } from "../../content/index.ts";
-import type { FetchFailure } from "./upstream.ts";
+import { type FetchFailure, isBlockedUpstream } from "./upstream.ts";
 
 const retryAfterMsDefault = 10_000;
 
@@ -24,7 +26,16 @@ export function fetchFailureReply(
   failure: FetchFailure,
   unknown: "manifest-unknown" | "blob-unknown",
 ): Reply {
+  if (isBlockedUpstream(failure)) return blockedReply(failure);
   return { ...replyTo(failure, unknown), upstreamFailure: upstreamFailures[failure.code] };
+}
+
+/** The reason of a block is meant for clients. The response to a HEAD has none. */
+function blockedReply(failure: FetchFailure): Reply {
+  const errors = "errors" in failure ? failure.errors : undefined;
+  const given = errors?.find(({ code }) => code === distributionErrors.blocked.code)?.message;
+  const reason = `the upstream registry refuses it: ${reasonOf(given ?? distributionErrors.blocked.message)}`;
+  return { ...failureReply("blocked", { message: reason }), reason };
 }
 
 function replyTo(failure: FetchFailure, unknown: "manifest-unknown" | "blob-unknown"): Reply {

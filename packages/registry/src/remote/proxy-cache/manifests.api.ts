@@ -24,11 +24,13 @@ import {
   isProbe,
   manifestReply,
   type PullCheck,
+  pullDeniedReply,
   pulledAgoMs,
   pullerOf,
   type Reply,
   type RepositoryRoute,
   replaceContent,
+  statManifest,
   tryAgainReply,
   withProbeMiss,
 } from "../../content/index.ts";
@@ -44,7 +46,7 @@ import {
   type RevalidationOptions,
 } from "./revalidation.ts";
 import { createSignatures } from "./signatures.ts";
-import type { CacheDeps, CachedRepository } from "./upstream.ts";
+import { type CacheDeps, type CachedRepository, isBlockedUpstream } from "./upstream.ts";
 import type { UpstreamPulls } from "./upstream-pulls.ts";
 
 export interface ProxyRequest {
@@ -93,10 +95,15 @@ export function createServeManifest(
     const isReport = call.request.method === "HEAD" && reportedMs > 0;
     if (isReport && reference.value.type === "digest")
       return passOnReport(request, reference.value.digest);
+    const blocked = reference.value.type === "digest" && (await refuse(request, reference.value));
+    if (blocked) return blocked;
     const deadlineMs = env.clock.monotonic() + headersWaitMs;
     const resolved = await revalidation.resolve(repository, reference.value);
     if (!resolved.ok) {
       count(repository, "manifest", "error");
+      // If the block has arrived here too, the stored tag gives its reason.
+      const stored = isBlockedUpstream(resolved.error) ? await refuseStored(request, reference.value) : null;
+      if (stored !== null) return stored;
       return fetchFailureReply(resolved.error, "manifest-unknown");
     }
     const { result, fill } = resolved.value;
@@ -181,8 +188,11 @@ export function createServeManifest(
     return { digest, reply };
   }
 
-  async function serveFromMemory({ context, call }: ProxyRequest, fill: Fill): Promise<Reply> {
+  async function serveFromMemory(request: ProxyRequest, fill: Fill): Promise<Reply> {
+    const { context, call } = request;
     const { digest, mediaType, bytes } = fill.content;
+    const blocked = await refuse(request, { digest });
+    if (blocked !== null) return blocked;
     const reference = parseReference(call.argument);
     const isGet = call.request.method === "GET";
     const agoMs = isGet ? null : await pulledAgoMs(context, call);
@@ -204,6 +214,23 @@ export function createServeManifest(
   return serveManifest;
 }
 
+/** Returns null unless the manifest is blocked. The ordinary handlers check only what they serve. */
+async function refuse(
+  { context, call }: ProxyRequest,
+  manifest: { readonly digest: Digest },
+): Promise<Reply | null> {
+  await context.blocks?.refresh();
+  const denial = await context.blocks?.check(context, call, manifest);
+  return denial ? pullDeniedReply(context, call, denial) : null;
+}
+
+async function refuseStored(request: ProxyRequest, reference: Reference): Promise<Reply | null> {
+  const stored = await withSnapshot(request.context.store, (reader) =>
+    statManifest(reader, request.repository.name, reference),
+  );
+  return stored && refuse(request, stored);
+}
+
 /**
  * A probe must not bring back an image that was evicted. Nor is such an image a miss, which a mirror or a
  * virtual project may have to turn into a denial.
@@ -219,6 +246,8 @@ async function serveProbe(
     (await repository.upstream(signal)).headManifest(reference, signal),
   );
   // An outage of the upstream must not hide that another member of a virtual project has turned private.
+  if (!head.ok && isBlockedUpstream(head.error))
+    return fetchFailureReply(head.error, "manifest-unknown");
   if (!head.ok)
     return head.error.code === "not-found" ? stored : withProbeMiss(stored, "upstream-failed");
   const { mediaType, size } = head.value;

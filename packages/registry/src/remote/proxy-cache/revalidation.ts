@@ -14,7 +14,7 @@ import { isReadOnly, withSnapshot } from "../../base/index.ts";
 import { readImmutableTags, statManifest } from "../../content/index.ts";
 import { type Fill, keyOf, type ManifestFills } from "./manifest-fills.ts";
 import type { CacheDeps, CachedRepository, Fetched } from "./upstream.ts";
-import { fetchFailed, keepsDeleted } from "./upstream.ts";
+import { fetchFailed, isBlockedUpstream, keepsDeleted } from "./upstream.ts";
 
 export interface Resolved {
   /** `stale`: the cached copy is served although the upstream has not confirmed it. */
@@ -164,7 +164,7 @@ export function createRevalidation(
   }
 
   function recordOutcome({ project, name }: CachedRepository, outcome: Fetched<Resolved>): void {
-    if (outcome.ok || outcome.error.code === "not-found") {
+    if (outcome.ok || outcome.error.code === "not-found" || isBlockedUpstream(outcome.error)) {
       failing.delete(project.id);
       return;
     }
@@ -212,6 +212,7 @@ export function createRevalidation(
       const outcome = await waitAtMost(env, waitMs(repository), flight);
       if (outcome === null && !failing.has(id)) failing.set(id, 0);
       if (outcome?.ok) return ok(await choose(repository, reference.tag, outcome.value));
+      if (outcome !== null && isBlockedUpstream(outcome.error)) return outcome;
       const isDeleted = outcome?.error.code === "not-found";
       if (isDeleted && !keepsDeleted(repository.project)) return outcome;
       return serveStale(repository, reference, cached);

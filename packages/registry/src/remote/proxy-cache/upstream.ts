@@ -18,7 +18,8 @@ export interface CachedRepository {
 }
 
 export type FetchFailure =
-  | Pick<RemoteFailure, "code" | "message" | "retryAfterMs">
+  | (Pick<RemoteFailure, "code" | "message" | "retryAfterMs"> &
+      Partial<Pick<RemoteFailure, "status" | "errors">>)
   | ({ readonly code: "quota-exceeded" } & QuotaExcess)
   /** The content was fetched, but this registry is in read-only mode. */
   | { readonly code: "read-only" }
@@ -31,6 +32,10 @@ export type FetchFailure =
   | { readonly code: "failed" | "unstored"; readonly cause: string; readonly message: string };
 
 export type Fetched<Value> = Result<Value, FetchFailure>;
+
+export function isBlockedUpstream(failure: FetchFailure): boolean {
+  return "status" in failure && failure.status === 451;
+}
 
 export function fetchFailed(cause: string, message: string): Fetched<never> {
   return err({ code: "failed", cause, message });

@@ -13,6 +13,7 @@ const tabs = [
   "scanners",
   "allowlist",
   "signers",
+  "blocks",
 ] as const;
 
 export function SecurityLayout(): ReactNode {

@@ -70,19 +70,22 @@ export async function getDelta(context: DistributionContext, call: Call): Promis
   return contentReply(200, { type: "application/octet-stream", bytes, body }, uncached);
 }
 
-function findOfferedBases(
-  { deltas, purges, pullPolicy }: DistributionContext & { readonly deltas: Deltas },
+async function findOfferedBases(
+  context: DistributionContext & { readonly deltas: Deltas },
   reader: Snapshot,
   call: Call,
   digest: Digest,
 ): Promise<DeltaBase[]> {
+  const { deltas, purges, pullPolicy, blocks } = context;
   const { repository } = call;
+  await blocks?.refresh(reader);
   // A probe counts no violation of a pull policy.
   const headers = { ...call.request.headers, [probeHeader]: "1" };
   const probe = { ...call, request: requestWith(call.request, { method: "HEAD", headers }) };
   // The digest of a layer is enough to pull it, so a denied image must not reveal any.
   const isShown = async (manifest: ManifestStat): Promise<boolean> =>
     !(await purges?.hides(reader, repository, manifest)) &&
+    !(await blocks?.check(context, probe, manifest)) &&
     (await pullPolicy.check(reader, probe, manifest)) === null;
   return deltas.findBases(reader, { repository, digest }, isShown);
 }

@@ -4,6 +4,7 @@
 
 import type { Result } from "@sampan/env";
 import { trustedTime } from "@sampan/env";
+import type { Snapshot } from "@sampan/kv/txn";
 import {
   cacheHeader,
   loginRequiredHeader,
@@ -44,6 +45,7 @@ import { findRepository } from "../../repositories/repositories.ts";
 import { findByLazyTag } from "../../tags/lazy-tags.ts";
 import { mayPush } from "../authorization.ts";
 import type { DistributionContext } from "../context.ts";
+import type { PullDenial } from "../pull-policy.ts";
 import {
   bareReply,
   contentReply,
@@ -77,6 +79,7 @@ export async function getManifest(context: DistributionContext, call: Call): Pro
   let found: FoundManifest | null;
   let isCounted = headerOf(call.request, uncountedHeader) === null;
   try {
+    const refreshing = context.blocks?.refresh(reader);
     found =
       (await findManifest(reader, call.repository, reference.value)) ??
       (await findByLazyTag(reader, call.repository, reference.value, findManifest));
@@ -87,7 +90,8 @@ export async function getManifest(context: DistributionContext, call: Call): Pro
     if (isCounted && scannedRepositoryOf(call.identity) !== null) {
       isCounted = !(await readConfiguration(reader)).scanner_skip_update_pulltime;
     }
-    const checking = found === null ? null : context.pullPolicy.check(reader, call, found);
+    if (refreshing) await refreshing;
+    const checking = findDenial(context, reader, call, found ?? reference.value);
     const denial = checking === null ? null : await checking;
     if (denial !== null) return pullDeniedReply(context, call, denial);
   } finally {
@@ -110,6 +114,20 @@ export async function getManifest(context: DistributionContext, call: Call): Pro
           { start: 0, end: bytes },
         );
   return await manifestReply(context, call, found, body);
+}
+
+/** A blocked digest is refused with its reason also where it is not stored. */
+function findDenial(
+  context: DistributionContext,
+  reader: Snapshot,
+  call: Call,
+  pulled: ManifestStat | Reference,
+): null | Promise<PullDenial | null> {
+  if (!("digest" in pulled)) return null;
+  const blocking = context.blocks?.check(context, call, pulled) ?? null;
+  if (!("mediaType" in pulled)) return blocking;
+  if (blocking === null) return context.pullPolicy.check(reader, call, pulled);
+  return blocking.then((denial) => denial ?? context.pullPolicy.check(reader, call, pulled));
 }
 
 /** The CLI, which caches nothing, adds a comment to this. */
@@ -174,6 +192,7 @@ export async function headManifest(context: DistributionContext, call: Call): Pr
   const reader = await openSnapshot(context.store);
   let found: CheckedStat | null;
   try {
+    const refreshing = context.blocks?.refresh(reader);
     found =
       (await statUndamagedManifest(reader, call.repository, reference.value)) ??
       (await findByLazyTag(reader, call.repository, reference.value, statUndamagedManifest));
@@ -181,7 +200,8 @@ export async function headManifest(context: DistributionContext, call: Call): Pr
     const hidden = hiding && (await hiding);
     if (hidden === "undecided") return tryAgainReply(undecidedMessage);
     if (hidden) found = null;
-    const checking = found === null ? null : context.pullPolicy.check(reader, call, found);
+    if (refreshing) await refreshing;
+    const checking = findDenial(context, reader, call, found ?? reference.value);
     const denial = checking === null ? null : await checking;
     if (denial !== null) return pullDeniedReply(context, call, denial);
   } finally {

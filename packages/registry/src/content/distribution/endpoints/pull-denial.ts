@@ -1,4 +1,4 @@
-// The response to a manifest request that a pull policy denies.
+// The response to a manifest request that a pull policy or a block denies.
 
 import { manifestMediaTypes } from "@sampan/oci/model";
 import { grants } from "../../../access/index.ts";
@@ -8,9 +8,9 @@ import { failureReply, type Reply } from "../reply.ts";
 import { type Call, headerOf } from "../request.ts";
 
 /**
- * Returns 412 with the reason, as Harbor does. Before a push, containerd and crane send HEAD for the
- * tag and give up on a 412, so they get 404 and upload their manifest. A 200 would let a runtime
- * with the same token start the image from its cache.
+ * Returns 412 with the reason, as Harbor does, or 451 for a block. Before a push, containerd and crane
+ * send HEAD for the tag and give up on either, so they get 404 and upload their manifest. A 200 would let
+ * a runtime with the same token start the image from its cache.
  */
 export function pullDeniedReply(
   context: DistributionContext,
@@ -18,7 +18,8 @@ export function pullDeniedReply(
   { policy, reason }: PullDenial,
 ): Reply {
   const isBeforePush = call.request.method === "HEAD" && isPushing(context, call);
-  const error = isBeforePush ? "manifest-unknown" : "policy-violation";
+  const refusal = policy === "block" ? "blocked" : "policy-violation";
+  const error = isBeforePush ? "manifest-unknown" : refusal;
   return { ...failureReply(error, { message: reason, detail: { policy } }), reason };
 }
 

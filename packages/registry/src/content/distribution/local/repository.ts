@@ -84,6 +84,7 @@ function distributionFor(context: DistributionContext, actor: string): Distribut
     auth: authFor(context.auth, actor),
     pulls: { note: () => {} },
     pullPolicy: { check: () => null },
+    blocks: context.blocks,
     checkPush: context.checkPush,
     findMissHandler: forPushesOnly(context.findMissHandler),
   });

@@ -3,7 +3,7 @@
 
 import { isFuture, ok } from "@sampan/env";
 import type { Digest, Tag } from "@sampan/oci/model";
-import { isSuperseded, type RemoteRepository, referrersTag } from "@sampan/oci/remote";
+import { isImageDenied,  isSuperseded, type RemoteRepository, referrersTag  } from "@sampan/oci/remote";
 import { seenPushesMax } from "../../../content/index.ts";
 import { subjectOfTag } from "../policies/filters.core.ts";
 import type { Policy } from "../policies/policy.core.ts";
@@ -179,7 +179,7 @@ async function spareTag(
   const record = await records.find(reference);
   if (tagOrigin !== "local" && !(record?.isForeign && record.digest === digest)) return ok(null);
   const content = await target.getManifest(referenceOf(digest), signal);
-  if (!content.ok && content.error.status !== 412) return content;
+  if (!content.ok && !isImageDenied(content.error)) return content;
   await records.save(reference, { digest, isForeign: true, sparedVersion: version });
   // If a pull policy denies the manifest, the destination uses the bytes that it has.
   const options = {
@@ -207,7 +207,7 @@ async function findNeed(
   if (isDigest(reference)) {
     const manifest = await readManifest(target, reference, signal);
     // A pull policy denies images, and not their accessories.
-    if (!manifest.ok && manifest.error.status !== 412) return manifest;
+    if (!manifest.ok && !isImageDenied(manifest.error)) return manifest;
     subject = manifest.ok ? (manifest.value?.subject?.digest ?? null) : null;
     if (item.when === "accessory" && subject === null) {
       return ok({ reason: "the tag filter excludes it", mayBeAccessory: true });

@@ -4,7 +4,7 @@
 import { type Clock, ok } from "@sampan/env";
 import { forEachConcurrently, Semaphore } from "@sampan/env/async";
 import { type Digest, mediaTypes, requiredManifests, type Tag } from "@sampan/oci/model";
-import type { RemoteRepository } from "@sampan/oci/remote";
+import { isImageDenied, type RemoteRepository } from "@sampan/oci/remote";
 import type { ListedArtifact } from "../../registries/artifact-list.ts";
 import { referenceOf } from "../transfer/item.core.ts";
 import { type Answer, lookUp, readManifest } from "../transfer/lookups.ts";
@@ -50,7 +50,7 @@ export class TagSurvey {
       await forEachConcurrently(unknown, requestsAtOnce, async (tag) => {
         if (failures.length > 0) return;
         let needs = await readNeeds(target, tag, signal);
-        if (!needs.ok && needs.error.status === 412 && listArtifacts !== null) {
+        if (!needs.ok && isImageDenied(needs.error) && listArtifacts !== null) {
           // The children of a blocked index stay unknown, but Harbor refuses to delete them.
           listed ??= listArtifacts().then((all) =>
             all.ok ? ok(new Map(all.value.map((each) => [each.reference, each.digest]))) : all,

@@ -4,7 +4,7 @@
 
 import { ok } from "@sampan/env";
 import { type Digest, parseDigest, type Tag } from "@sampan/oci/model";
-import type { RemoteFailure, RemoteRepository } from "@sampan/oci/remote";
+import { isImageDenied, type RemoteFailure, type RemoteRepository } from "@sampan/oci/remote";
 import { type LazyTag, originalAnnotation } from "../../../content/index.ts";
 import type { CopyRecords } from "../deletion/copy-records.ts";
 import { isOwnCopy } from "../deletion/ownership.core.ts";
@@ -121,7 +121,7 @@ async function originalOf({ target, signal }: LazyPush, digest: Digest): Answer<
 }
 
 /** A registry may deny reads for good, by a pull policy or a permission. That must not fail the transfer. */
-const isDenial = ({ status }: RemoteFailure): boolean => [403, 412].includes(status);
+const isDenial = (failure: RemoteFailure): boolean => failure.status === 403 || isImageDenied(failure);
 
 /** If a pull policy hides the digest, it is taken to be the one that the policy last wrote. */
 async function digestOfName(
@@ -130,7 +130,7 @@ async function digestOfName(
 ): Answer<Digest | "unknown" | null> {
   const found = await lookUp(target, name, signal);
   if (found.ok) return ok(found.value?.digest ?? null);
-  return found.error.status === 412 ? ok(written ?? "unknown") : found;
+  return isImageDenied(found.error) ? ok(written ?? "unknown") : found;
 }
 
 async function removeName({ target, name, records, signal }: LazyPush): Answer<null> {

@@ -254,6 +254,8 @@ export class Transfers {
     if (code === "not-found" && side === "source") {
       return done("skipped: the source no longer has it, or the filters do not select it");
     }
+    if (copied.error.status === 451 && side === "source")
+      return done(`skipped: the source has blocked it: ${copied.error.message}`);
     // The project may have been deleted since it was prepared.
     this.#prepared.delete(destination);
     return copied;

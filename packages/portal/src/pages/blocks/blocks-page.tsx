@@ -1,0 +1,94 @@
+// Lists the blocked images, and lifts their blocks.
+
+import { Button, Text } from "@mantine/core";
+import type { ApiBlock } from "@sampan/registry/schema";
+import { ShieldBan } from "lucide-react";
+import { type ReactNode, useState } from "react";
+import { send } from "../../api/client.ts";
+import { notify, usePage } from "../../api/queries.ts";
+import { DataTable } from "../../components/data-table.tsx";
+import { ConfirmDialog } from "../../components/dialogs.tsx";
+import { useListState } from "../../components/list-state.ts";
+import { Section } from "../../components/page.tsx";
+import { EmptyState } from "../../components/states.tsx";
+import { ShortDigest, Time } from "../../components/values.tsx";
+import { useCommonText } from "../../i18n/shared-messages.ts";
+import { BlockDialog } from "./block-dialog.tsx";
+import { useText } from "./messages.ts";
+
+export function BlocksPage(): ReactNode {
+  const t = useText();
+  const common = useCommonText();
+  const list = useListState({});
+  const { page, page_size } = list.query;
+  const blocks = usePage("GET /system/blocks", { query: { page, page_size } });
+  const [open, setOpen] = useState<ApiBlock | "new" | null>(null);
+  const close = (): void => setOpen(null);
+  return (
+    <Section
+      title={t("title")}
+      description={t("hint")}
+      actions={<Button onClick={() => setOpen("new")}>{t("blockImage")}</Button>}
+      bare
+    >
+      <DataTable
+        label={t("title")}
+        query={blocks}
+        list={list}
+        columns={[
+          {
+            title: t("image"),
+            cell: ({ image, digest, repositories }) => (
+              <Text size="sm" component="div" className="wrap-anywhere">
+                {image} <ShortDigest digest={digest} />
+                {repositories && (
+                  <Text size="xs" c="dimmed">
+                    {t("received", { repositories: repositories.join(", ") })}
+                  </Text>
+                )}
+              </Text>
+            ),
+          },
+          { title: t("reason"), cell: ({ reason }) => <span className="wrap-anywhere">{reason}</span> },
+          { title: t("by"), visibleFrom: "md", cell: ({ actor }) => actor },
+          { title: t("time"), visibleFrom: "sm", cell: (block) => <Time value={block.creation_time} /> },
+          {
+            title: common("actions"),
+            align: "right",
+            cell: (block) => (
+              <Button variant="default" size="xs" onClick={() => setOpen(block)}>
+                {t("unblock")}
+              </Button>
+            ),
+          },
+        ]}
+        rowKey={({ source = "", digest }) => `${source} ${digest}`}
+        empty={<EmptyState icon={ShieldBan} title={t("empty")} />}
+      />
+      {open === "new" && <BlockDialog onClose={close} />}
+      {open !== null && open !== "new" && <UnblockDialog block={open} onClose={close} />}
+    </Section>
+  );
+}
+
+function UnblockDialog(props: { readonly block: ApiBlock; readonly onClose: () => void }): ReactNode {
+  const { block, onClose } = props;
+  const { digest, image, source } = block;
+  const t = useText();
+  const finish = ([other]: readonly ApiBlock[]): void => {
+    if (other === undefined) notify(t("unblocked"), "green");
+    else notify(t("stillBlocked", { reason: other.reason }), "yellow");
+    onClose();
+  };
+  return (
+    <ConfirmDialog
+      title={t("unblock")}
+      submitLabel={t("unblock")}
+      submit={() => send("DELETE /system/blocks/:digest", { params: { digest }, query: { source } })}
+      onDone={finish}
+      onClose={onClose}
+    >
+      {t(source === undefined ? "unblockHint" : "unblockReceived", { name: image || digest })}
+    </ConfirmDialog>
+  );
+}
