@@ -76,7 +76,8 @@ const remove = verb<{ source?: string }>({
   options: [
     {
       flags: "--source <SOURCE>",
-      means: "remove a block from another registry, as the list names it under BY; it returns if that registry still sends it",
+      means:
+        "remove a block from another registry, as the list names it under BY; it returns if that registry still sends it",
     },
   ],
   examples: ["sampan block remove team-a/app:1.0"],
@@ -98,7 +99,9 @@ const remove = verb<{ source?: string }>({
 async function findDigest({ server }: Call, image: string): Promise<string> {
   const digest = image.slice(image.indexOf("@") + 1);
   if (isDigest(digest)) return digest;
-  const named = (await readAll(server, "GET /system/blocks", {})).filter((it) => it.image === image);
+  const named = (await readAll(server, "GET /system/blocks", {})).filter(
+    (it) => it.image === image,
+  );
   const [only, other] = named;
   if (only?.digest !== undefined && other === undefined) return only.digest;
   const count = named.length === 0 ? "no block has" : `${named.length} blocks have`;

@@ -96,17 +96,25 @@ export { findLocations, locationOwners } from "./blobs/locations.ts";
 export { heldBlobs } from "./blobs/manifest-blobs.ts";
 export { availableBlobs, trackOptionalBlobs } from "./blobs/optional-blobs.ts";
 export { mayHoldProgram } from "./blobs/programs.ts";
-export { addBlock, type BlockChange, changeBlocks, liftBlock, mergeDigests, reasonOf, whyFull } from "./blocks/changes.store.ts";
+export {
+  addBlock,
+  type BlockChange,
+  changeBlocks,
+  liftBlock,
+  mergeDigests,
+  reasonOf,
+  whyFull,
+} from "./blocks/changes.store.ts";
 export { findBlockTarget } from "./blocks/contents.store.ts";
 export { createBlockGate, reasonToRefuse } from "./blocks/gate.ts";
 export {
   type Block,
-  blockDigestsMax,
-  blockedPrefixes,
   type BlockList,
   type BlockRecord,
-  blocks as blockRecords,
   type BlockScope,
+  blockDigestsMax,
+  blockedPrefixes,
+  blocks as blockRecords,
   blocksMax,
   blocksOrigin,
   findBlock,
@@ -185,6 +193,7 @@ export {
   pullerOf,
 } from "./distribution/endpoints/manifests.ts";
 export { getPieceHashes } from "./distribution/endpoints/piece-hashes.ts";
+export { pullDeniedReply } from "./distribution/endpoints/pull-denial.ts";
 export { getReferrers, indexOf, pageReferrersMax } from "./distribution/endpoints/referrers.ts";
 export { getTags } from "./distribution/endpoints/tags.ts";
 export { nextLink } from "./distribution/links.ts";
@@ -200,7 +209,6 @@ export type { PieceLists } from "./distribution/piece-hashing.ts";
 export { createProjectCache, type ProjectCacheDeps } from "./distribution/project-cache.ts";
 export type { Pull, PullCheck } from "./distribution/pull-check.ts";
 export { withMinimum } from "./distribution/pull-checks.ts";
-export { pullDeniedReply } from "./distribution/endpoints/pull-denial.ts";
 export { createPullPolicy } from "./distribution/pull-policy.ts";
 export {
   failureReply,
@@ -427,13 +435,13 @@ export {
   listDeletions,
   withReleasedQuota,
 } from "./repositories/repository-removal.ts";
+export { applyReports } from "./running/reports.store.ts";
 export {
   formsOf,
   runningDigestsOf,
   runningDigestsOfMany,
   runsAnything,
 } from "./running/running.store.ts";
-export { applyReports } from "./running/reports.store.ts";
 export * as contentTableFiles from "./table-files.ts";
 export {
   type History,

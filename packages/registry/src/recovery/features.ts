@@ -28,7 +28,11 @@ export function createRecoveryFeatures(
         ...copiesRoutes,
         ...comparisonRoutes,
       ],
-      loops: [skipLostNumbers(env, { store, blobs }), createComparison(env, { store, blobs }), createBlockSaving(env, { store, blobs })],
+      loops: [
+        skipLostNumbers(env, { store, blobs }),
+        createComparison(env, { store, blobs }),
+        createBlockSaving(env, { store, blobs }),
+      ],
       healthChecks: [
         ...bindChecks({ store }, [lostCommits, unlistedPurges]),
         ...bindChecks({ clock: env.clock, canConfirm: true }, [clockLeap]),

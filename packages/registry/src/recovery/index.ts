@@ -7,6 +7,6 @@ export { createRecoveryFeatures } from "./features.ts";
 export { forgetNote, journalState } from "./journal/tables.store.ts";
 export { openRecovery } from "./open.ts";
 export type { Renewable, Renewing } from "./renewal.ts";
+export { saveBlocks } from "./replay/block-files.ts";
 export { createPurgeGate } from "./replay/gate.ts";
 export * as recoveryTableFiles from "./table-files.ts";
-export { saveBlocks } from "./replay/block-files.ts";

@@ -31,7 +31,13 @@ export function PolicyAlerts({ repository, artifact }: ArtifactProps): ReactNode
   return data?.map(({ policy, enforced, reason }) => {
     if (policy === "block") {
       return (
-        <Alert key={policy} color="red" icon={<ShieldBan size={18} />} title={blockText("isBlocked")} className="wrap-anywhere">
+        <Alert
+          key={policy}
+          color="red"
+          icon={<ShieldBan size={18} />}
+          title={blockText("isBlocked")}
+          className="wrap-anywhere"
+        >
           {reason.slice(reason.indexOf(": ") + 2)}
         </Alert>
       );

@@ -49,9 +49,16 @@ export function BlocksPage(): ReactNode {
               </Text>
             ),
           },
-          { title: t("reason"), cell: ({ reason }) => <span className="wrap-anywhere">{reason}</span> },
+          {
+            title: t("reason"),
+            cell: ({ reason }) => <span className="wrap-anywhere">{reason}</span>,
+          },
           { title: t("by"), visibleFrom: "md", cell: ({ actor }) => actor },
-          { title: t("time"), visibleFrom: "sm", cell: (block) => <Time value={block.creation_time} /> },
+          {
+            title: t("time"),
+            visibleFrom: "sm",
+            cell: (block) => <Time value={block.creation_time} />,
+          },
           {
             title: common("actions"),
             align: "right",
@@ -71,7 +78,10 @@ export function BlocksPage(): ReactNode {
   );
 }
 
-function UnblockDialog(props: { readonly block: ApiBlock; readonly onClose: () => void }): ReactNode {
+function UnblockDialog(props: {
+  readonly block: ApiBlock;
+  readonly onClose: () => void;
+}): ReactNode {
   const { block, onClose } = props;
   const { digest, image, source } = block;
   const t = useText();
@@ -84,7 +94,9 @@ function UnblockDialog(props: { readonly block: ApiBlock; readonly onClose: () =
     <ConfirmDialog
       title={t("unblock")}
       submitLabel={t("unblock")}
-      submit={() => send("DELETE /system/blocks/:digest", { params: { digest }, query: { source } })}
+      submit={() =>
+        send("DELETE /system/blocks/:digest", { params: { digest }, query: { source } })
+      }
       onDone={finish}
       onClose={onClose}
     >

@@ -32,7 +32,11 @@ export interface BlockRefusal {
 
 /** Clients print a reason in terminals and status lines. */
 export function reasonOf(text: string): string {
-  return text.replace(/\p{Cc}+/gu, " ").trim().slice(0, blockReasonCharsMax).toWellFormed();
+  return text
+    .replace(/\p{Cc}+/gu, " ")
+    .trim()
+    .slice(0, blockReasonCharsMax)
+    .toWellFormed();
 }
 
 const isLifted = ({ block, operation }: BlockChange): boolean =>
@@ -114,7 +118,11 @@ export async function addBlock(
   return ok(block);
 }
 
-export function mergeDigests(some: readonly Digest[] | undefined, more: readonly Digest[], max: number): Digest[] {
+export function mergeDigests(
+  some: readonly Digest[] | undefined,
+  more: readonly Digest[],
+  max: number,
+): Digest[] {
   return [...new Set([...(some ?? []), ...more])].slice(0, max);
 }
 
@@ -140,6 +148,11 @@ export async function liftBlock(
   }
   if (source === "")
     undoneBlocks.put(transaction, digest, { createdMs: block.createdMs, undoneMs: by.nowMs });
-  await changeBlocks(env, transaction, [{ block: { ...block, scopes: [] }, operation: "delete" }], by);
+  await changeBlocks(
+    env,
+    transaction,
+    [{ block: { ...block, scopes: [] }, operation: "delete" }],
+    by,
+  );
   return ok(refusing.filter((each) => each !== block));
 }

@@ -61,9 +61,11 @@ export async function findBlockTarget(
   const own = new Set([digest, ...manifests]);
   const parents = await Promise.all([...own].map((each) => listUsers(reader, each, "child")));
   const others = new Set(
-    parents.flat().flatMap(({ repository, manifest = digest }) =>
-      own.has(manifest) ? [] : `${repository}@${manifest}`,
-    ),
+    parents
+      .flat()
+      .flatMap(({ repository, manifest = digest }) =>
+        own.has(manifest) ? [] : `${repository}@${manifest}`,
+      ),
   );
   const warnings: string[] = [];
   if (!(await manifestOutlines.has(reader, digest)))
@@ -86,8 +88,14 @@ async function resolve(reader: Reader, text: string): Promise<Result<Digest, NoT
   if (bare.ok) return bare;
   const [, name = "", tag, digest] = /^([^:@]+)(?::([^@]+))?(?:@(.+))?$/.exec(text) ?? [];
   const [repository, reference] = [parseRepositoryName(name), parseReference(digest ?? tag ?? "")];
-  if (!repository.ok || !reference.ok || !name.includes("/") || (digest && reference.value.type === "tag")) {
-    const message = "invalid image: expected a whole digest, PROJECT/REPOSITORY:TAG or PROJECT/REPOSITORY@DIGEST";
+  if (
+    !repository.ok ||
+    !reference.ok ||
+    !name.includes("/") ||
+    (digest && reference.value.type === "tag")
+  ) {
+    const message =
+      "invalid image: expected a whole digest, PROJECT/REPOSITORY:TAG or PROJECT/REPOSITORY@DIGEST";
     return err({ code: "bad-request", message });
   }
   if (reference.value.type === "digest") return ok(reference.value.digest);

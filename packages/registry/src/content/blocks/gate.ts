@@ -39,13 +39,18 @@ type Index = ReadonlyMap<Digest, readonly Block[]>;
 function indexOf(list: readonly Block[]): Index {
   const index = new Map<Digest, Block[]>();
   for (const block of list) {
-    for (const digest of [block.digest, ...block.manifests]) index.getOrInsert(digest, []).push(block);
+    for (const digest of [block.digest, ...block.manifests])
+      index.getOrInsert(digest, []).push(block);
   }
   return index;
 }
 
 /** An eStargz copy stands for its original. The text has no name, which the client may not be allowed to see. */
-function reasonIn(index: Index, repository: string, { digest, origin, lazyTag }: Pulled): string | null {
+function reasonIn(
+  index: Index,
+  repository: string,
+  { digest, origin, lazyTag }: Pulled,
+): string | null {
   const original = lazyTag?.original ?? origin?.original;
   const found = [...(index.get(digest) ?? []), ...((original && index.get(original)) || [])];
   const block = found.find((each) => appliesIn(each, repository));
@@ -63,7 +68,10 @@ export async function reasonToRefuse(
   return reasonIn(indexOf(await listBlocks(reader)), repository, pulled);
 }
 
-export function createBlockGate({ clock, metrics }: Env, { store, auth }: BlockGateDeps): BlockGate {
+export function createBlockGate(
+  { clock, metrics }: Env,
+  { store, auth }: BlockGateDeps,
+): BlockGate {
   let known = { revision: "", index: indexOf([]), startTs: 0n };
   let fresh = { changes: -1, untilMs: 0 };
   const loads = new SingleFlight<string, void>();
@@ -82,7 +90,9 @@ export function createBlockGate({ clock, metrics }: Env, { store, auth }: BlockG
 
   async function revalidate(reader: Reader | undefined): Promise<void> {
     const next = { changes: auth.changes(), untilMs: clock.monotonic() + revalidateMs };
-    const revision = await (reader ? readBlocksRevision(reader) : withSnapshot(store, readBlocksRevision));
+    const revision = await (reader
+      ? readBlocksRevision(reader)
+      : withSnapshot(store, readBlocksRevision));
     if (revision !== known.revision) await loads.run(revision, load);
     fresh = next;
   }

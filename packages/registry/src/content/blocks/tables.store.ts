@@ -2,7 +2,16 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import { digest, fields, json, oneSnapshot, single, type Table, table, text } from "../../base/index.ts";
+import {
+  digest,
+  fields,
+  json,
+  oneSnapshot,
+  single,
+  type Table,
+  table,
+  text,
+} from "../../base/index.ts";
 
 /** Half of this and of `listDigestsMax` is reserved for the registry's own blocks. */
 export const blocksMax = 2_000;

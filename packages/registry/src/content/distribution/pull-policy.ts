@@ -144,7 +144,8 @@ export function createPullPolicy(env: Env, deps: PullPolicyDeps): PullPolicy {
       const found = name === null ? null : policyOf(name);
       if (found === null) return null;
       return Promise.resolve(found).then(async (policy) => {
-        if (policy === null || (await isComparing(auth, { request, identity, repository }))) return null;
+        if (policy === null || (await isComparing(auth, { request, identity, repository })))
+          return null;
         const authorization = headerOf(request, "authorization");
         if ((await auth.scannedRepository(identity, authorization)) === repository) return null;
         const { project } = policy;

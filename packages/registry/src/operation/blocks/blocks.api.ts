@@ -99,7 +99,8 @@ export const blockRoutes = [
     },
     async handle(context, request, deps: BlockDeps) {
       const digest = parseDigest(request.params.digest);
-      if (!digest.ok) return failed("bad-request", "invalid digest: expected sha256: and 64 digits");
+      if (!digest.ok)
+        return failed("bad-request", "invalid digest: expected sha256: and 64 digits");
       const id = { digest: digest.value, source: request.query.source ?? "" };
       const by = changeBy(context, request);
       const lifted = await runTransaction(context.store, (transaction) =>

@@ -21,8 +21,9 @@ export const partName = (run: string, part: number): string => `${run}.${padded(
 export const branchOf = (name: string): string => name.slice(0, name.indexOf("."));
 export const runOf = (part: string): string => part.split(".", 2).join(".");
 /** Identifies the installation that has this claim on the blob store. */
-export const installationFor = (claim: { readonly fingerprint: string } | null | undefined): string =>
-  digestHex(computeDigest(Buffer.from(claim?.fingerprint ?? ""))).slice(0, 8);
+export const installationFor = (
+  claim: { readonly fingerprint: string } | null | undefined,
+): string => digestHex(computeDigest(Buffer.from(claim?.fingerprint ?? ""))).slice(0, 8);
 export const installationOf = (branch: string): string => branch.slice(11, 19);
 
 /** Returns the name of a branch that sorts after `last`. */

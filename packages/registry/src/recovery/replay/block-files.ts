@@ -61,13 +61,16 @@ export async function saveBlocks(env: Env, deps: ComparisonDeps): Promise<void> 
       listBlocks(reader, blockRecords.range({ source: "" })),
       blocksOrigin.get(reader, null),
       readVerdict(reader),
-      Array.fromAsync(undoneBlocks.pages(oneSnapshot(reader), undoneBlocks.range(), { limit: 1_000 })),
+      Array.fromAsync(
+        undoneBlocks.pages(oneSnapshot(reader), undoneBlocks.range(), { limit: 1_000 }),
+      ),
     ]),
   );
   if (copy !== null && isCertain(copy)) return;
   const deleteFiles = async (digest: Digest, kept = ""): Promise<void> => {
     for (const name of copy === null ? names : [])
-      if (name !== kept && name.startsWith(startOf(digest))) await blobs.sideFiles.delete("journal", name);
+      if (name !== kept && name.startsWith(startOf(digest)))
+        await blobs.sideFiles.delete("journal", name);
   };
   for (const block of own) {
     const file: BlockFile = { version: 1, installation, origin: origin?.id, block };
@@ -135,15 +138,23 @@ export async function blockAgain(
       const saved = page.map(({ block }) => block);
       const [isStored, undone, origin] = await Promise.all([
         blockRecords.hasMany(transaction, saved),
-        undoneBlocks.getMany(transaction, saved.map(({ digest }) => digest)),
+        undoneBlocks.getMany(
+          transaction,
+          saved.map(({ digest }) => digest),
+        ),
         blocksOrigin.get(transaction, null),
       ]);
-      const lacking = saved.filter((each, at) => !isStored[at] && undone[at]?.createdMs !== each.createdMs);
+      const lacking = saved.filter(
+        (each, at) => !isStored[at] && undone[at]?.createdMs !== each.createdMs,
+      );
       const id = page[0]?.origin;
       if (origin === null && id !== undefined) blocksOrigin.put(transaction, null, { id });
       for (const { digest } of lacking) undoneBlocks.delete(transaction, digest);
       const changes = lacking.map((block) => ({ block, operation: "create" as const }));
-      await changeBlocks(env, transaction, changes, { actor: "LOST_RESTRICTION", nowMs: env.clock.now() });
+      await changeBlocks(env, transaction, changes, {
+        actor: "LOST_RESTRICTION",
+        nowMs: env.clock.now(),
+      });
       return lacking;
     });
     for (const { digest } of lost)

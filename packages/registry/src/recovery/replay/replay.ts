@@ -126,7 +126,12 @@ async function find(
   const { cut } = comparison;
   const write: Write = (body) => whileUnchanged(deps.store, comparison, body);
   const trustsAll = request !== undefined || cut.branch === "";
-  const hasBlocked = await blockAgain(env, deps, write, trustsAll ? null : installationOf(cut.branch));
+  const hasBlocked = await blockAgain(
+    env,
+    deps,
+    write,
+    trustsAll ? null : installationOf(cut.branch),
+  );
   if (hasBlocked && !request) await env.clock.sleep(revalidateMs);
   const lost = await openLostRows(deps, cut);
   // The branch of another store may be that of a staging copy, whose decisions mean nothing here.

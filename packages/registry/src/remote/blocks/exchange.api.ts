@@ -65,7 +65,10 @@ export const blockExchangeRoutes = [
       const actor = actorOf(identity);
       // No account pushes to a proxy cache, whatever its role there.
       if (writable.none || project?.registryId !== undefined)
-        return failed("precondition", `cannot take the blocks: ${actor} may not push to project ${name}`);
+        return failed(
+          "precondition",
+          `cannot take the blocks: ${actor} may not push to project ${name}`,
+        );
       if (project === null) return reply(200, null);
       const scope = { prefix: `${name}/`, origin: body.origin, patterns: limitOf(writable) };
       const sender = { ...scope, source: `account ${actor}`, actor };

@@ -53,7 +53,11 @@ export async function readListState(reader: Reader): Promise<ListState> {
 }
 
 /** Has the registry's own blocks, and those that apply in the whole project. There is at least one page. */
-export async function readPages(reader: Reader, project: string, after = ""): Promise<ApiBlockPage[]> {
+export async function readPages(
+  reader: Reader,
+  project: string,
+  after = "",
+): Promise<ApiBlockPage[]> {
   const [state, list] = await Promise.all([readListState(reader), listBlocks(reader)]);
   const nearest = new Map<string, SentBlock>();
   for (const { source, digest, reason, createdMs, manifests, scopes = [] } of list) {
@@ -102,16 +106,21 @@ export async function takePage(
       // An undo passes also if the list is full, and makes room.
       const lifting = all.filter(({ operation }) => operation === "delete");
       let bytes = 0;
-      const changes = (lifting.length > 0 ? lifting : all).slice(0, blockPageMax).filter((change) => {
-        const isWithin = bytes < transactionBytesMax;
-        bytes += JSON.stringify(change).length;
-        return isWithin;
-      });
+      const changes = (lifting.length > 0 ? lifting : all)
+        .slice(0, blockPageMax)
+        .filter((change) => {
+          const isWithin = bytes < transactionBytesMax;
+          bytes += JSON.stringify(change).length;
+          return isWithin;
+        });
       const full = changes.some(({ block }) => (block.scopes?.length ?? 0) > scopesMax)
         ? `a block applies in ${scopesMax} projects`
         : whyFull(await listBlocks(transaction), changes);
       if (full !== null) return err({ code: "full", message: `cannot take the blocks: ${full}` });
-      await changeBlocks(env, transaction, changes, { actor: sender.actor, nowMs: env.clock.now() });
+      await changeBlocks(env, transaction, changes, {
+        actor: sender.actor,
+        nowMs: env.clock.now(),
+      });
       return ok(changes.length < all.length);
     });
     if (!step.ok) return step;
@@ -127,13 +136,18 @@ async function findChanges(
   const digests = blocks.map(({ digest }) => digest as Digest);
   const [list, own, undone] = await Promise.all([
     listBlocks(transaction, blockRecords.range({ source })),
-    blockRecords.readable.getMany(transaction, digests.map((digest) => ({ source: "", digest }))),
+    blockRecords.readable.getMany(
+      transaction,
+      digests.map((digest) => ({ source: "", digest })),
+    ),
     undoneBlocks.getMany(transaction, digests),
   ]);
   // A registry that replicates back returns this registry's own blocks.
   const isEcho = ({ created, hops }: SentBlock, at: number): boolean =>
     hops > 0 && created === (own[at] ?? undone[at])?.createdMs;
-  const sent = new Map(blocks.filter((each, at) => !isEcho(each, at)).map((each) => [each.digest, each]));
+  const sent = new Map(
+    blocks.filter((each, at) => !isEcho(each, at)).map((each) => [each.digest, each]),
+  );
   const stored = new Map(list.map((block) => [block.digest, block]));
   const isOther = ({ prefix, origin }: BlockScope): boolean =>
     prefix !== scope.prefix || origin !== scope.origin;
@@ -154,7 +168,10 @@ async function findChanges(
     if (onlyAdds && at !== -1) continue;
     const next = { ...scope, hops: each.hops };
     // If several projects send the block, the first one's text counts, so that they do not alternate.
-    const text = { reason: reasonOf(each.reason) || "no reason was given", createdMs: each.created };
+    const text = {
+      reason: reasonOf(each.reason) || "no reason was given",
+      createdMs: each.created,
+    };
     const manifests = mergeDigests(before?.manifests, each.manifests as Digest[], blockDigestsMax);
     const block: Block = {
       ...(before ?? { ...text, source, digest, image: "", actor }),

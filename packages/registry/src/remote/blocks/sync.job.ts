@@ -4,7 +4,15 @@
 import type { Env } from "@sampan/env";
 import type { Snapshot, Store } from "@sampan/kv/txn";
 import { classifyError } from "@sampan/oci/remote";
-import { findProject, isCertain, type Loop, loop, readVerdict, scanRows, withSnapshot } from "../../base/index.ts";
+import {
+  findProject,
+  isCertain,
+  type Loop,
+  loop,
+  readVerdict,
+  scanRows,
+  withSnapshot,
+} from "../../base/index.ts";
 import { listRepositoryNames } from "../../content/index.ts";
 import { listProxyProjects } from "../proxy-cache/upstream-links.store.ts";
 import type { Connect } from "../registries/connection.ts";
@@ -30,7 +38,11 @@ export function createBlockSyncLoop(
   /** By remote registry. A round does not wait for these, so one that hangs delays no other. */
   const running = new Map<number, Promise<void>>();
 
-  async function exchange(registryId: number, links: readonly Link[], signal: AbortSignal): Promise<void> {
+  async function exchange(
+    registryId: number,
+    links: readonly Link[],
+    signal: AbortSignal,
+  ): Promise<void> {
     const connected = await connect(registryId);
     if (!connected.ok) return;
     const remote = connected.value;
@@ -67,13 +79,19 @@ export function createBlockSyncLoop(
 }
 
 async function listReplicated(reader: Snapshot): Promise<Link[]> {
-  const policies = (await listPolicies(reader, { skipsDamaged: true })).filter(({ enabled }) => enabled);
+  const policies = (await listPolicies(reader, { skipsDamaged: true })).filter(
+    ({ enabled }) => enabled,
+  );
   const copy = policies.length === 0 ? null : await readVerdict(reader);
   // A known copy contacts no system of its original.
   if (copy !== null && isCertain(copy)) return [];
   const links: Link[] = [];
   for (const { id: policy, registryId, direction } of policies) {
-    for await (const { id } of scanRows(reader, policyLinks.readable, policyLinks.range({ policy })))
+    for await (const { id } of scanRows(
+      reader,
+      policyLinks.readable,
+      policyLinks.range({ policy }),
+    ))
       links.push({ registryId, direction, source: id.source, prefix: `${id.destination}/` });
   }
   return links;

@@ -54,14 +54,19 @@ export class BlockSync {
   /** Lists why blocks did not arrive in the exchanges that this process still makes. */
   problems(): string[] {
     const sinceMs = this.#env.clock.monotonic() - unsupportedMs;
-    return this.#last.entries().flatMap(([, { problem, dueMs }]) => (dueMs > sinceMs && problem) || []);
+    return this.#last
+      .entries()
+      .flatMap(([, { problem, dueMs }]) => (dueMs > sinceMs && problem) || []);
   }
 
   async push({ remote, source, prefix, signal }: Exchange): Promise<void> {
     const key = `push ${remote.registry.url} ${source} ${prefix}`;
     const last = this.#last.get(key);
     const due = await withSnapshot(this.#store, async (reader) => {
-      const [{ state }, origin] = await Promise.all([readListState(reader), blocksOrigin.get(reader, null)]);
+      const [{ state }, origin] = await Promise.all([
+        readListState(reader),
+        blocksOrigin.get(reader, null),
+      ]);
       const isSent = last?.state === state && this.#env.clock.monotonic() < last.dueMs;
       if (origin === null || isSent) return null;
       return { state, origin: `${origin.id}/${source}`, pages: await readPages(reader, source) };
@@ -94,7 +99,9 @@ export class BlockSync {
     this.#last.set(key, {
       state: state ?? "",
       ...(state !== undefined && { revision }),
-      problem: cause ? `those of project ${source} in registry ${remote.registry.name} do not apply here: ${cause}` : "",
+      problem: cause
+        ? `those of project ${source} in registry ${remote.registry.name} do not apply here: ${cause}`
+        : "",
       dueMs: this.#env.clock.monotonic() + (waitMs ?? pollMs),
     });
   }
@@ -105,21 +112,33 @@ export class BlockSync {
     unless: string | null,
   ): Promise<{ readonly state?: string; readonly cause?: string; readonly waitMs?: number }> {
     // The ID stays if the endpoint is renamed, so that its undo still finds the block.
-    const sender = { source: `registry ${remote.registry.id}`, actor: "replication", prefix, origin: source };
+    const sender = {
+      source: `registry ${remote.registry.id}`,
+      actor: "replication",
+      prefix,
+      origin: source,
+    };
     let state: string | undefined;
     for (let [after, pages] = ["", 0]; pages < pagesMax; pages++) {
       const query = new URLSearchParams(pages === 0 && unless !== null ? { unless } : { after });
       const path = `/api/v2.0/projects/${source}/blocks?${query}`;
       const read = await api.call({ method: "GET", path, signal });
       // The source may have deleted the project, and its last blocks then stay.
-      if (!read.ok) return isUnsupported(read.error) ? { waitMs: unsupportedMs } : { cause: read.error.message };
+      if (!read.ok)
+        return isUnsupported(read.error)
+          ? { waitMs: unsupportedMs }
+          : { cause: read.error.message };
       const page = read.value;
-      if (!this.#isPage(page) || page.after !== after) return { cause: "the response is no list of blocks" };
+      if (!this.#isPage(page) || page.after !== after)
+        return { cause: "the response is no list of blocks" };
       // If the list changes between two pages, the next poll fetches it again.
       state ??= page.state;
       if (page.blocks.length > 0 || !page.only_adds) {
         const taken = await takePage(this.#env, this.#store, sender, page);
-        if (!taken.ok) return { cause: "message" in taken.error ? taken.error.message : "the metadata store is busy" };
+        if (!taken.ok)
+          return {
+            cause: "message" in taken.error ? taken.error.message : "the metadata store is busy",
+          };
       }
       if (page.until === "") return { state };
       after = page.until;

@@ -102,7 +102,9 @@ export function createServeManifest(
     if (!resolved.ok) {
       count(repository, "manifest", "error");
       // If the block has arrived here too, the stored tag gives its reason.
-      const stored = isBlockedUpstream(resolved.error) ? await refuseStored(request, reference.value) : null;
+      const stored = isBlockedUpstream(resolved.error)
+        ? await refuseStored(request, reference.value)
+        : null;
       if (stored !== null) return stored;
       return fetchFailureReply(resolved.error, "manifest-unknown");
     }

@@ -3,7 +3,12 @@
 
 import { isFuture, ok } from "@sampan/env";
 import type { Digest, Tag } from "@sampan/oci/model";
-import { isImageDenied,  isSuperseded, type RemoteRepository, referrersTag  } from "@sampan/oci/remote";
+import {
+  isImageDenied,
+  isSuperseded,
+  type RemoteRepository,
+  referrersTag,
+} from "@sampan/oci/remote";
 import { seenPushesMax } from "../../../content/index.ts";
 import { subjectOfTag } from "../policies/filters.core.ts";
 import type { Policy } from "../policies/policy.core.ts";

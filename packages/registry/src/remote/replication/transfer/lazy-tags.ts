@@ -121,7 +121,8 @@ async function originalOf({ target, signal }: LazyPush, digest: Digest): Answer<
 }
 
 /** A registry may deny reads for good, by a pull policy or a permission. That must not fail the transfer. */
-const isDenial = (failure: RemoteFailure): boolean => failure.status === 403 || isImageDenied(failure);
+const isDenial = (failure: RemoteFailure): boolean =>
+  failure.status === 403 || isImageDenied(failure);
 
 /** If a pull policy hides the digest, it is taken to be the one that the policy last wrote. */
 async function digestOfName(
