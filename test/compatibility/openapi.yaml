@@ -17962,6 +17962,153 @@ paths:
           description: Error.
       security:
         - password: []
+  /api/v2.0/running/reports:
+    get:
+      description: Requires system permission `running:create`.
+      operationId: sampanListOwnReports
+      parameters:
+        - in: query
+          name: after
+          required: false
+          schema:
+            maxLength: 320
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  next:
+                    type:
+                      - string
+                      - "null"
+                  nodes:
+                    items:
+                      properties:
+                        node:
+                          type: string
+                        state:
+                          type: string
+                      required:
+                        - node
+                        - state
+                      type: object
+                    type: array
+                required:
+                  - nodes
+                  - next
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    post:
+      description: Requires system permission `running:create`.
+      operationId: sampanReportRunning
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                reports:
+                  items:
+                    properties:
+                      images:
+                        items:
+                          properties:
+                            containers:
+                              items:
+                                maxLength: 320
+                                type: string
+                              maxItems: 8
+                              type: array
+                            count:
+                              maximum: 1000000
+                              minimum: 0
+                              type: integer
+                            digest:
+                              type: string
+                            name:
+                              maxLength: 320
+                              type: string
+                          required:
+                            - digest
+                            - name
+                            - count
+                            - containers
+                          type: object
+                        maxItems: 800
+                        type: array
+                      name:
+                        maxLength: 320
+                        type: string
+                      node:
+                        maxLength: 320
+                        minLength: 1
+                        type: string
+                      since:
+                        maxLength: 64
+                        minLength: 1
+                        type:
+                          - string
+                          - "null"
+                      state:
+                        maxLength: 64
+                        minLength: 1
+                        type:
+                          - string
+                          - "null"
+                    required:
+                      - node
+                      - name
+                      - since
+                      - state
+                      - images
+                    type: object
+                  maxItems: 1000
+                  type: array
+              required:
+                - reports
+              type: object
+        required: true
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  resend:
+                    items:
+                      type: string
+                    type: array
+                  too_many_images:
+                    items:
+                      type: string
+                    type: array
+                  too_many_nodes:
+                    items:
+                      type: string
+                    type: array
+                required:
+                  - resend
+                  - too_many_images
+                  - too_many_nodes
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
   /api/v2.0/scanners:
     get:
       description: Requires system permission `scanner:list`.

@@ -89,6 +89,7 @@ type AnyRoute =
   | In<typeof import("./remote/routing/release.api.ts")>
   | In<typeof import("./remote/routing/reserved-hosts.api.ts")>
   | In<typeof import("./remote/routing/reserved-names.api.ts")>
+  | In<typeof import("./content/running/reports.api.ts")>
   | In<typeof import("./security/sbom/sbom.api.ts")>
   | In<typeof import("./security/scanners/scanners.api.ts")>
   | In<typeof import("./security/scanning/reports/report.api.ts")>

@@ -108,6 +108,8 @@ export interface RegistryDeps extends OperationHost, Pick<ConversionDeps, "conve
   readonly backupHost?: BackupHost | undefined;
   /** The built-in provider of preheat policies. */
   readonly swarm?: PreheatSwarm | undefined;
+  /** Returns the password with which the user `reporter` may report running images. */
+  readonly readReporterToken?: (() => Promise<string>) | undefined;
   /** Encrypt the stored keys. `checkMasterKey` must have passed. */
   readonly masterKeys?: MasterKeys | undefined;
   /** The clocks of the database and the blob store. */
@@ -360,7 +362,7 @@ function createContentServices(
 export interface FeatureDeps
   extends Omit<OperationDeps, "features">,
     Omit<RetentionDeps, "connect">,
-    Pick<RegistryDeps, "swarm" | "convertLayer">,
+    Pick<RegistryDeps, "swarm" | "convertLayer" | "readReporterToken">,
     Partial<Pick<DistributionServices, "pullFor" | "hashPieces">> {
   readonly connect: Connect;
   readonly security: SecurityArea;

@@ -33,6 +33,7 @@ const groups: readonly (readonly [heading: string, names: readonly (Name | RegEx
       "auth",
       "loginRecheck",
       /^masterKey/,
+      /^reporterToken/,
       "uploadExpiry",
       "gcGrace",
       "trashRetention",

@@ -13,10 +13,12 @@ import type { LabelDeps } from "./labels/labels.api.ts";
 import { createLazyPullFeature } from "./lazy-pull/feature.ts";
 import type { ReconversionDeps } from "./lazy-pull/reconversion.ts";
 import { createQuotasFeature } from "./quotas/feature.ts";
+import { type ReporterTokenDeps, withReporterToken } from "./running/reporter-token.ts";
+import { reportRoutes } from "./running/reports.api.ts";
 import { createTagHistoryFeature } from "./tag-history/feature.ts";
 import { createTrashFeature } from "./trash/feature.ts";
 
-export type ContentDeps = ArtifactsDeps & LabelDeps & ReconversionDeps;
+export type ContentDeps = ArtifactsDeps & LabelDeps & ReconversionDeps & ReporterTokenDeps;
 
 export interface ContentArea {
   readonly features: readonly ContentFeature[];
@@ -38,6 +40,7 @@ export function createContentArea(
     createImmutabilityFeature(),
     { routes: [], loops: [createBlockCompletion(env, deps)] },
     createQuotasFeature(env, deps),
+    { routes: withReporterToken(deps, reportRoutes) },
     createGcFeature(env, deps, options),
   ];
   return { features, listIndex: artifacts.listIndex };

@@ -289,7 +289,7 @@ function isChange({ method, evenReadOnly }: Route): boolean {
  */
 async function admit(
   context: Context,
-  { access, operation }: Route,
+  { access, operation, identify }: Route,
   {
     request,
     isRevalidation,
@@ -297,7 +297,7 @@ async function admit(
 ): Promise<Result<Admitted, ApiReply>> {
   const outside = { project: null, repositories: noRepositories };
   if (access === "open") return ok({ identity: { type: "anonymous" }, ...outside });
-  const identified = await identifyCaller(context, request, isRevalidation);
+  const identified = await identifyCaller(context, request, { isRevalidation, identify });
   if (!identified.ok) return identified;
   const identity = identified.value;
   const denied = await denyAnonymous(context, operation, identity);

@@ -17,6 +17,7 @@ const secretFileBytesMax = 16 * 1024;
 /** The secret settings, with their names in errors. Each has a twin whose name ends in `File`. */
 const secretNouns = {
   adminPassword: "admin password",
+  reporterToken: "reporter token",
   storePassword: "database password",
   s3AccessKey: "S3 access key",
   s3SecretKey: "S3 secret key",
@@ -101,19 +102,17 @@ export async function followSecrets(
   return ok(new Reloadable(env, { noun, first: first.value, read, mustSettle: true }));
 }
 
-/** Each use reads the file, so that registries and supernodes agree after their Secret changes. */
-export async function followPreheatToken(
+/** Each use reads the file, so that both sides agree after their Secret changes. The token must be set. */
+export async function followToken(
   env: Env,
   config: Config,
+  name: "preheatToken" | "reporterToken",
 ): Promise<Result<() => Promise<string>, string>> {
-  const token = await followSecrets(env, config, {
-    noun: "preheat token",
-    names: ["preheatToken"],
-  });
+  const token = await followSecrets(env, config, { noun: secretNouns[name], names: [name] });
   if (!token.ok) return token;
   return ok(async () => {
     const [value] = await token.value.latest();
-    assert(typeof value === "string", "the configuration's rules require a preheat token");
+    assert(typeof value === "string", "the caller has checked that the token is set");
     return value;
   });
 }

@@ -35,8 +35,8 @@ import {
 import { logSettings } from "./log-settings.ts";
 import { masterKeyId } from "./master-key-file.ts";
 import { originSettings } from "./origin-settings.ts";
-import { preheatToken } from "./preheat-token.ts";
 import { encryptionMode, kmsKeyId } from "./s3-encryption.ts";
+import { sharedToken } from "./shared-token.ts";
 import { storeLocation } from "./store-location.ts";
 import { type ConfigOf, optional, setting } from "./table.ts";
 import { upstreams } from "./upstreams.ts";
@@ -151,6 +151,17 @@ export const settings = {
   adminPasswordFile: optional(file, {
     absent: "none",
     description: "File that contains the initial password of the user `admin`.",
+  }),
+  reporterToken: optional(sharedToken, {
+    absent: "none",
+    description:
+      "Password with which the name `reporter` may report running images, and nothing else. " +
+      "The Helm chart's reporter uses it in place of a robot.",
+    flag: false,
+  }),
+  reporterTokenFile: optional(file, {
+    absent: "none",
+    description: "File that contains the reporter token. A change takes effect at once.",
   }),
   masterKeyFile: optional(file, {
     absent: "the keys are stored unencrypted",
@@ -488,7 +499,7 @@ export const settings = {
       "and `sampan preheat --supernode`, requires `preheatToken` or `preheatTokenFile`, and uses " +
       "HTTPS if `tlsCertificate` is set.",
   }),
-  preheatToken: optional(preheatToken, {
+  preheatToken: optional(sharedToken, {
     absent: "none",
     description: "Bearer token that clients of `preheatListen` and `supernodeUrls` send.",
     flag: false,

@@ -10,7 +10,7 @@ import type { Preheater } from "@sampan/p2p/supernode";
 import type { RollOutSource } from "@sampan/registry";
 import type { Closers } from "../closers.ts";
 import { type Config, formatAddress, isLoopback, localUrl, schemeOf } from "../config/config.ts";
-import { followPreheatToken } from "../config/secret-file.ts";
+import { followToken } from "../config/secret-file.ts";
 import { createCertificateReload } from "../http/certificate-reload.ts";
 import { readKeyPair } from "../http/key-pair.ts";
 import { type ListenOptions, listen } from "../http/listener.ts";
@@ -99,7 +99,7 @@ export async function openJobPorts(
   }
 
   if (config.preheatListen === null) return local;
-  const token = await followPreheatToken(env, config);
+  const token = await followToken(env, config, "preheatToken");
   if (!token.ok) throw new IoError("config", token.error);
   const handler = handlerFor(token.value, config.preheatManagesNodes);
   const server = await createPublicServer(env, { config, handler }, closers);

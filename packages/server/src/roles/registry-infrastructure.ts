@@ -1,10 +1,11 @@
-// Gives a registry what it needs to show and to operate the supernodes and the metadata store.
+// Gives a registry what it needs to show and to operate the supernodes and the metadata store, and to
+// accept its reporter.
 
 import { ok } from "@sampan/env";
 import type { NodeEnv } from "@sampan/env/node";
 import { createSwarmKeys, type RequestOutcomes } from "@sampan/registry";
 import type { Address, Config } from "../config/config.ts";
-import { followPreheatToken } from "../config/secret-file.ts";
+import { followToken } from "../config/secret-file.ts";
 import { createRegistryHistory } from "../history/registry-history.ts";
 import { createKvSource } from "../storage/kv-source.ts";
 import type { Records } from "../storage/records.ts";
@@ -29,9 +30,12 @@ export async function linkInfrastructure(
   { records, outcomes, listen, supernode }: InfrastructureDeps,
 ) {
   const urls = config.supernodeUrls;
-  const token = urls.length === 0 ? ok(null) : await followPreheatToken(env, config);
+  const token = urls.length === 0 ? ok(null) : await followToken(env, config, "preheatToken");
   if (!token.ok) return token;
   const remote = token.value && { urls, readToken: token.value };
+  const hasReporter = (config.reporterToken ?? config.reporterTokenFile) !== null;
+  const reporter = hasReporter ? await followToken(env, config, "reporterToken") : ok(undefined);
+  if (!reporter.ok) return reporter;
 
   const history = createRegistryHistory(env, {
     records,
@@ -55,6 +59,7 @@ export async function linkInfrastructure(
   return ok({
     history,
     infrastructure,
+    readReporterToken: reporter.value,
     swarmKeys: createSwarmKeys(env, infrastructure),
     swarm: createPreheatSwarm(config, () => {
       const builtIn = supernode();

@@ -9,7 +9,7 @@ import { formChallenge } from "../auth/challenge.ts";
 import { actorOf, onlyRepositoryOf } from "../auth/identity.ts";
 import { csrfTokenOf, isCsrfToken, sessionIn } from "../auth/sessions.ts";
 import { authFailed, csrfHeader, failed } from "./failure.ts";
-import type { ApiReply, Context } from "./route.ts";
+import type { ApiReply, Context, Route } from "./route.ts";
 
 /**
  * `isRevalidation` marks the recheck of a streaming response, which does not extend the session.
@@ -17,7 +17,10 @@ import type { ApiReply, Context } from "./route.ts";
 export async function identifyCaller(
   context: Context,
   request: FastifyRequest,
-  isRevalidation: boolean,
+  {
+    isRevalidation,
+    identify,
+  }: { readonly isRevalidation: boolean; readonly identify: Route["identify"] },
 ): Promise<Result<Identity, ApiReply>> {
   const { headers } = request;
   const noteUser = noteUserOf(request.raw);
@@ -30,6 +33,11 @@ export async function identifyCaller(
       noteUser?.(actorOf(identity));
       return isGuarded(request, secret) ? ok(identity) : err(unguarded);
     }
+  }
+  const own = identify === undefined ? null : await identify(headers.authorization ?? "");
+  if (own !== null) {
+    noteUser?.(actorOf(own));
+    return ok(own);
   }
   const isForToken = request.routeOptions.url === "/service/token";
   // Ollama's signature is no login here, so it gets an anonymous token and counts as no failed login.

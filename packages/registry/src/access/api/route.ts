@@ -162,6 +162,8 @@ export interface Route<Deps = void> extends Row {
   readonly path: string;
   readonly schema: Schemas;
   readonly startsPush?: (request: Pick<ApiRequest, "query" | "body">) => boolean;
+  /** Accepts a credential that is valid only for this route. Null leaves the header to the usual logins. */
+  readonly identify?: (authorization: string) => Promise<Identity | null>;
   readonly handle: (context: Context, request: ApiRequest, deps: Deps) => Promise<AnyReply>;
 }
 

@@ -1,11 +1,11 @@
-// The token of the preheat port. Clients send it in a header, so it must be printable ASCII.
+// The token of the preheat port or the reporter. Clients send it in a header, so it must be printable ASCII.
 
 import { err, ok } from "@sampan/env";
 import { type Kind, secret } from "./kind.ts";
 
 const text = secret({ min: 16, max: 1_024 });
 
-export const preheatToken: Kind<string> = {
+export const sharedToken: Kind<string> = {
   ...text,
   parse(given) {
     const parsed = text.parse(given.trim());
