@@ -507,8 +507,15 @@ export const areas: readonly Area[] = [
   },
   {
     path: "packages/cli/src/kubernetes",
-    values: ["packages/cli", "packages/env", "packages/oci/src/remote", "packages/server"],
-    why: "these commands call the Kubernetes API with the shared HTTP client",
+    values: [
+      "packages/cli",
+      "packages/env",
+      "packages/oci/src/model",
+      "packages/oci/src/remote",
+      "packages/registry/src/api.ts",
+      "packages/server",
+    ],
+    why: "these commands call the Kubernetes API and a registry with the shared HTTP client",
   },
   {
     path: "packages/cli/src/kv",

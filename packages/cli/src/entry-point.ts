@@ -17,7 +17,7 @@ export const loneCommands = new Map<string, () => Promise<AddCommands>>([
   ["swarm", async () => (await import("./node/swarm.ts")).addSwarm],
   ["preheat", async () => (await import("./host/preheat.ts")).addPreheat],
   ["kv", async () => (await import("./host/kv.ts")).addKv],
-  ["kubernetes", async () => (await import("./kubernetes/create-secrets.ts")).addKubernetes],
+  ["kubernetes", async () => (await import("./kubernetes/kubernetes.ts")).addKubernetes],
   ["login", async () => (await import("./admin/session.ts")).addSession],
   ["logout", async () => (await import("./admin/session.ts")).addSession],
   ["whoami", async () => (await import("./admin/session.ts")).addSession],

@@ -60,7 +60,7 @@ import { addResetPassword } from "./host/reset-password.ts";
 import { addServe } from "./host/serve.ts";
 import { addSupernode } from "./host/supernode.ts";
 import { addUp } from "./host/up.ts";
-import { addKubernetes } from "./kubernetes/create-secrets.ts";
+import { addKubernetes } from "./kubernetes/kubernetes.ts";
 import { addAgent } from "./node/agent.ts";
 import { addSwarm } from "./node/swarm.ts";
 import { buildProgram, runProgram } from "./program.ts";

@@ -11,16 +11,14 @@ interface CreateSecretsOptions {
   readonly admin?: string;
   readonly p2pKeys?: string;
   readonly preheat?: string;
+  readonly reporter?: string;
   readonly storeTls?: string;
   readonly storeHost?: readonly string[];
   readonly label?: Readonly<Record<string, string>>;
 }
 
-export function addKubernetes(program: Command, terminal: Terminal): void {
-  program
-    .command("kubernetes")
-    .summary("prepare a Kubernetes namespace for the Helm chart")
-    .description("Prepare a Kubernetes namespace. The Helm chart runs this in a Job.")
+export function addCreateSecrets(kubernetes: Command, terminal: Terminal): void {
+  kubernetes
     .command("create-secrets")
     .summary("create the Secrets that are missing")
     .description(
@@ -35,6 +33,7 @@ export function addKubernetes(program: Command, terminal: Terminal): void {
       "the Secret for the token of the supernodes' preheat port",
       parseName,
     )
+    .option("--reporter <NAME>", "the Secret for the reporter's token", parseName)
     .option(
       "--store-tls <NAME>",
       "the Secret for the key-value store's CA and certificate",
@@ -63,10 +62,10 @@ function addLabel(text: string, earlier: object = {}): object {
 }
 
 async function createSecrets(terminal: Terminal, options: CreateSecretsOptions): Promise<void> {
-  const { admin, p2pKeys, preheat, storeTls, storeHost } = options;
-  const names = [admin, p2pKeys, preheat, storeTls].filter((name) => name !== undefined);
+  const { admin, p2pKeys, preheat, reporter, storeTls, storeHost } = options;
+  const names = [admin, p2pKeys, preheat, reporter, storeTls].filter((name) => name !== undefined);
   if (names.length === 0 || new Set(names).size < names.length) {
-    const flags = "--admin, --p2p-keys, --preheat or --store-tls";
+    const flags = "--admin, --p2p-keys, --preheat, --reporter or --store-tls";
     throw new CommandFailure(`give ${flags}, each with a Secret of its own`, 2);
   }
   if ((storeTls === undefined) !== (storeHost === undefined)) {
@@ -87,6 +86,7 @@ async function wantedSecrets(env: Env, options: CreateSecretsOptions): Promise<W
     "@sampan/server/roles/join-token"
   );
   const { storeTls, storeHost = [], label: labels = {} } = options;
+  const drawToken = async () => ({ token: drawText(env, 43) });
   const kinds: readonly (Omit<WantedSecret, "name" | "labels"> & { name: string | undefined })[] = [
     {
       name: options.admin,
@@ -94,7 +94,8 @@ async function wantedSecrets(env: Env, options: CreateSecretsOptions): Promise<W
       draw: async () => ({ "admin-password": drawText(env, 24) }),
     },
     { name: options.p2pKeys, type: "Opaque", draw: () => drawClusterKeys(env) },
-    { name: options.preheat, type: "Opaque", draw: async () => ({ token: drawText(env, 43) }) },
+    { name: options.preheat, type: "Opaque", draw: drawToken },
+    { name: options.reporter, type: "Opaque", draw: drawToken },
     {
       name: storeTls,
       type: "kubernetes.io/tls",

@@ -6,10 +6,13 @@ import { join } from "node:path";
 import { Readable } from "node:stream";
 import { type Env, IoError } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
+import type { HttpResponse } from "@sampan/oci/remote";
 import type { Terminal } from "../terminal.ts";
 
 const serviceAccountPath = "var/run/secrets/kubernetes.io/serviceaccount";
 const stallMs = 10_000;
+/** A quiet watch sends nothing until the API ends it. */
+const watchStallMs = 70_000;
 const retryMs = 500;
 const waitMsMax = 120_000;
 const responseBytesMax = 8 * 1024 * 1024;
@@ -27,8 +30,12 @@ export interface ApiResponse {
 export interface PodApi {
   readonly env: Env;
   readonly namespace: string;
+  /** Aborts when the process is told to stop. */
+  readonly signal: AbortSignal;
   /** Sends a GET, or a PATCH if there is a patch. */
   send(path: string, patch?: Patch): Promise<ApiResponse>;
+  /** Yields each line of a watch, or else the one response that refuses it. */
+  watch(path: string, signal: AbortSignal): AsyncIterable<ApiResponse>;
   /** Repeats `attempt` for up to two minutes while it throws an IoError, and prints each new reason. */
   retry<T>(attempt: () => Promise<T>): Promise<T>;
 }
@@ -48,12 +55,19 @@ export async function withPodApi<T>(
   const { createNodeEnv } = await import("@sampan/env/node");
   const { createHttpClient } = await import("@sampan/oci/remote");
   const env = createNodeEnv({ service: "kubernetes", log: { level: "error", format: "pretty" } });
-  const http = createHttpClient(env, { stallMs, connectionsMax: 1, ca: await read("ca.crt") });
+  const shared = { connectionsMax: 1, isDirect: true, ca: await read("ca.crt") };
+  const http = createHttpClient(env, { ...shared, stallMs });
+  const watches = createHttpClient(env, { ...shared, stallMs: watchStallMs });
   const signal = terminal.stopSignal();
+  // The kubelet replaces the token before it expires.
+  const readHeaders = async () => ({
+    authorization: `Bearer ${await read("token")}`,
+    accept: "application/json",
+  });
 
   async function send(path: string, patch?: Patch): Promise<ApiResponse> {
     const url = new URL(path, origin);
-    const headers = { authorization: `Bearer ${await read("token")}`, accept: "application/json" };
+    const headers = await readHeaders();
     const content = Buffer.from(JSON.stringify(patch?.content ?? null));
     const response = await http.send(
       patch === undefined
@@ -66,8 +80,14 @@ export async function withPodApi<T>(
             repeatable: false,
           },
     );
-    const text = Buffer.from(await response.bytes(responseBytesMax)).toString();
-    return { status: response.status, text };
+    return await readWhole(response);
+  }
+
+  async function* watch(path: string, until: AbortSignal): AsyncGenerator<ApiResponse> {
+    const request = { url: new URL(path, origin), headers: await readHeaders(), signal: until };
+    const response = await watches.send({ ...request, method: "GET", repeatable: true });
+    if (response.status !== 200) yield await readWhole(response);
+    else for await (const text of linesOf(response.stream())) yield { status: 200, text };
   }
 
   async function retry<Value>(attempt: () => Promise<Value>): Promise<Value> {
@@ -88,7 +108,30 @@ export async function withPodApi<T>(
     throw new IoError("unavailable", reason);
   }
 
-  return await use({ env, namespace, send, retry }).finally(() => http.close());
+  return await use({ env, namespace, signal, send, watch, retry }).finally(() => {
+    http.close();
+    watches.close();
+  });
+}
+
+async function readWhole(response: HttpResponse): Promise<ApiResponse> {
+  const text = Buffer.from(await response.bytes(responseBytesMax)).toString();
+  return { status: response.status, text };
+}
+
+/** Drops an unfinished last line. */
+async function* linesOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<string> {
+  const decoder = new TextDecoder();
+  let rest = "";
+  for await (const chunk of chunks) {
+    const lines = decoder.decode(chunk, { stream: true }).split("\n");
+    lines[0] = rest + lines[0];
+    rest = lines.pop() ?? "";
+    yield* lines;
+    if (rest.length > responseBytesMax) {
+      throw new IoError("too-large", `a watch event has more than ${responseBytesMax} characters`);
+    }
+  }
 }
 
 /** Throws an IoError unless the request succeeded. `right` is what it needs, such as `list pods`. */

@@ -9,6 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { makeKeyPair } from "@sampan/server/http/testing/certificate";
+import type { Pod } from "../kubernetes/pod-containers.ts";
 import { createTestTerminal, type TestTerminal } from "./terminal.ts";
 
 /** The pod is in the namespace `ns`, and has the token `t`. `root` is its root directory. */
@@ -29,4 +30,18 @@ export async function createTestPod(
   const { port } = server.address() as AddressInfo;
   const environment = { KUBERNETES_SERVICE_HOST: "127.0.0.1", KUBERNETES_SERVICE_PORT: `${port}` };
   return { root, terminal: createTestTerminal({ root, environment }) };
+}
+
+export const digestOf = (image: number): string => `sha256:${String(image).padStart(64, "0")}`;
+
+/** A running pod with one container, `app`, of a numbered image. */
+export function podOf(name: string, nodeName: string, image: number, resourceVersion = "1"): Pod {
+  return {
+    metadata: { uid: name, namespace: "ns", name, resourceVersion },
+    spec: { nodeName, containers: [{ name: "app", image: `app:${image}` }] },
+    status: {
+      phase: "Running",
+      containerStatuses: [{ name: "app", imageID: `r.test/app@${digestOf(image)}` }],
+    },
+  };
 }

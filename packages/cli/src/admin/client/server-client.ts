@@ -16,6 +16,7 @@ import {
   createTransport,
   type Method,
   type Transport,
+  type TransportTls,
 } from "./transport.ts";
 
 export const defaultUrl = "http://127.0.0.1:8080";
@@ -112,9 +113,10 @@ export function createServerClient(
   url: string,
   credentials: Credentials | null,
   warn?: WarningPrinter,
+  tls?: TransportTls,
 ): ServerClient {
   const user = credentials?.user ?? null;
-  const transport = createTransport(requestStallMs);
+  const transport = createTransport(requestStallMs, tls);
   const request = async (
     via: Transport,
     path: string,
@@ -141,7 +143,7 @@ export function createServerClient(
     // The compiler has compared the route's handler with the type of its reply.
     return (await send(method, path, parts.body ?? parts.harborBody, parts)) as Answer<Body>;
   };
-  const streaming = createTransport(streamStallMs);
+  const streaming = createTransport(streamStallMs, tls);
   const download = async (endpoint: Endpoint, { body, signal, ...parts }: AnyParts & Abortable) => {
     const { method, path } = lineOf(endpoint, parts);
     return reached(url, () => request(streaming, path, { method, body, headers: {}, signal }));

@@ -1,6 +1,6 @@
 // Sends the admin verbs' requests with the shared HTTP client, for its proxy and CA settings.
 
-import type { HttpClient, HttpRequest, HttpResponse } from "@sampan/oci/remote";
+import type { HttpClient, HttpClientOptions, HttpRequest, HttpResponse } from "@sampan/oci/remote";
 import { clock } from "../../clock.ts";
 
 export type Method = "DELETE" | "GET" | "HEAD" | "PATCH" | "POST" | "PUT";
@@ -26,16 +26,18 @@ export interface ApiResponse {
 /** Does not follow redirects, which could send the password to another host. */
 export type Transport = (url: string, request: ApiRequest) => Promise<HttpResponse>;
 
+export type TransportTls = Pick<HttpClientOptions, "serverCertificate">;
+
 const connectionsMax = 64;
 
 /** A request fails after `stallMs` without progress. Idle connections do not delay the exit. */
-export function createTransport(stallMs: number): Transport {
+export function createTransport(stallMs: number, tls: TransportTls = {}): Transport {
   let client: HttpClient | null = null;
   return async (url, { method, headers, body, rawBody, signal }) => {
     const { createHttpClient, standardCertsDirs } = await import("@sampan/oci/remote");
     client ??= createHttpClient(
       { clock },
-      { stallMs, connectionsMax, certsDirs: standardCertsDirs() },
+      { ...tls, stallMs, connectionsMax, certsDirs: standardCertsDirs() },
     );
     const request = { method, url: new URL(url), headers, signal, repeatable: method === "GET" };
     if (rawBody !== undefined) return client.send({ ...request, body: rawBody });

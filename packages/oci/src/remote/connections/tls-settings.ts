@@ -2,9 +2,9 @@
 // slow and takes megabytes, so it happens at the first HTTPS request, and all clients of a process
 // share the resulting TLS contexts.
 
-import { hash } from "node:crypto";
+import { hash, X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
-import { createSecureContext, type SecureContext } from "node:tls";
+import { createSecureContext, type PeerCertificate, type SecureContext } from "node:tls";
 import { type Clock, errorMessage, IoError } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import {
@@ -25,6 +25,11 @@ export interface TlsOptions {
   readonly registry?: URL;
   /** PEM certificates to trust instead of the system's. */
   readonly ca?: string;
+  /**
+   * The server must present the first certificate of this PEM text, whose names and issuer are then not
+   * checked. It replaces all other options.
+   */
+  readonly serverCertificate?: string;
   /** Presented if the server requests one. It takes precedence over one from a directory. */
   readonly clientCertificate?: ClientCertificate;
   /** The registry's directory of `*.crt`, `*.cert` and `*.key` files. It replaces `certsDirs`. */
@@ -49,6 +54,7 @@ export interface TlsContext {
    * by `secureContext`, so without it a renewed certificate might not be used.
    */
   readonly sessionIdContext: string;
+  readonly checkServerIdentity?: (host: string, presented: PeerCertificate) => Error | undefined;
 }
 
 /** Returns the context for an `https://` URL. Throws IoError `unreachable` for a bad certificate. */
@@ -70,6 +76,9 @@ interface HostContext {
 }
 
 export function createContextFor(clock: Pick<Clock, "monotonic">, options: TlsOptions): ContextFor {
+  const { serverCertificate } = options;
+  let pinned: TlsContext | undefined;
+  if (serverCertificate !== undefined) return () => (pinned ??= pinnedContext(serverCertificate));
   const hosts = new BoundedCache<string, HostContext>({ max: hostsMax });
   return (url) => {
     const known = hosts.get(url.host);
@@ -86,6 +95,22 @@ export function createContextFor(clock: Pick<Clock, "monotonic">, options: TlsOp
       hosts.set(url.host, { context: known.context, expiresAt: now + rereadMs, failedAt });
       return known.context;
     }
+  };
+}
+
+function pinnedContext(pem: string): TlsContext {
+  let expected: X509Certificate;
+  try {
+    expected = new X509Certificate(pem);
+  } catch (error) {
+    throw new IoError("unreachable", `the server certificate is invalid: ${errorMessage(error)}`);
+  }
+  return {
+    secureContext: createSecureContext({ ca: expected.toString(), allowPartialTrustChain: true }),
+    sessionIdContext: hash("sha256", expected.raw, "hex").slice(0, 32),
+    // A certificate that may sign others would otherwise admit those too.
+    checkServerIdentity: (host, { raw }) =>
+      expected.raw.equals(raw) ? undefined : new Error(`${host} presents another certificate`),
   };
 }
 
