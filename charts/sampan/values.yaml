@@ -124,6 +124,31 @@ configuration:
   # URL at which the Job reaches the registry; by default its Service, or its outside URL if the pods serve TLS.
   url: ""
 
+reporter:
+  # Report the images of all pods to the registry, which then shows where they run and never deletes them by itself. This creates a ClusterRole that reads pods.
+  enabled: false
+  # URL of a registry outside this release. It needs `loginSecret`.
+  url: ""
+  # Secret with the `username` and `password` of a robot with the system permission `running:create`; by default a generated token, for this release's registry.
+  loginSecret: ""
+  # Requests and limits of the container.
+  resources:
+    requests:
+      cpu: 10m
+      memory: 128Mi
+  # Annotations of the pod.
+  podAnnotations: {}
+  # More labels of the pod.
+  podLabels: {}
+  # Labels that a node must have.
+  nodeSelector: {}
+  # Tolerations of the pod.
+  tolerations: []
+  # Affinity of the pod.
+  affinity: {}
+  # Priority class of the pod.
+  priorityClassName: ""
+
 expose:
   # How clients reach the registry: `clusterIP`, `nodePort`, `loadBalancer`, `ingress` or `route` (Gateway API).
   type: clusterIP

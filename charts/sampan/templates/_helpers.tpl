@@ -1,6 +1,6 @@
 {{/*
 Templates shared by all parts. Those that take a list begin with the root context, and COMPONENT is
-registry, pd, store, supernode or agent.
+registry, pd, store, supernode, agent or reporter.
 */}}
 
 {{/* The prefix of all names. It leaves room for a suffix and a StatefulSet's revision hash. */}}

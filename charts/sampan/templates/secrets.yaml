@@ -16,6 +16,9 @@ so nothing random is rendered: a Job creates what is missing, outside the releas
 {{- if and (include "sampan.p2p.preheatSecret" .) (not $values.p2p.preheatSecret) }}
   {{- $wanted = append $wanted (dict "flag" "preheat" "name" (include "sampan.p2p.preheatSecret" .) "component" "supernode" "part" $values.p2p.supernode) }}
 {{- end }}
+{{- with include "sampan.registry.reporterSecret" . }}
+  {{- $wanted = append $wanted (dict "flag" "reporter" "name" . "component" "reporter" "part" $values.registry) }}
+{{- end }}
 
 {{- $forJob := list }}
 {{- range $secret := $wanted }}

@@ -21,6 +21,7 @@ import {
 import { securityProblems } from "./pod-security.ts";
 import { referenceProblems } from "./references.ts";
 import { refusals } from "./refusals.ts";
+import { reporterChecks } from "./reporter-checks.ts";
 import { checkScheduling } from "./scheduling.ts";
 import { secretChecks } from "./secret-checks.ts";
 
@@ -89,7 +90,9 @@ async function prepare({ folder, atEnd }: Bench): Promise<readonly Check[]> {
       name: "puts every object in the release's namespace",
       run: async () => {
         const manifests = await render("sampan", valuesOf("everything.yaml"), "--namespace=n");
-        assert.deepEqual(manifests.filter((it) => it.metadata.namespace !== "n").map(titleOf), []);
+        const isMisplaced = ({ kind, metadata }: Manifest) =>
+          metadata.namespace !== (kind.startsWith("ClusterRole") ? undefined : "n");
+        assert.deepEqual(manifests.filter(isMisplaced).map(titleOf), []);
       },
     },
     {
@@ -98,6 +101,7 @@ async function prepare({ folder, atEnd }: Bench): Promise<readonly Check[]> {
         checkScheduling((...args) => render("sampan", valuesOf("everything.yaml"), ...args)),
     },
     ...secretChecks((...args) => render("sampan", ...args), valuesOf("everything.yaml"), folder),
+    ...reporterChecks((...args) => render("sampan", ...args)),
     {
       name: "starts an agent beside the old one, unless surge is off",
       run: async () => {
@@ -200,6 +204,20 @@ const expectations: Readonly<Record<string, (manifests: readonly Manifest[]) => 
     assert.deepEqual([...generatedSecrets(manifests).keys()], ["sampan-registry"]);
     assert.equal(registryOf(manifests).strategy, "Recreate");
     assert.deepEqual(fixedStorageOf(manifests), { storage: "store=embedded blobs=filesystem" });
+    const pod = workloadsOf(manifests).find((it) => it.manifest.kind === "Deployment")?.pod;
+    const namespace = { path: "namespace", fieldRef: { fieldPath: "metadata.namespace" } };
+    const sources = [
+      { configMap: { name: "kube-root-ca.crt", optional: true } },
+      { downwardAPI: { items: [namespace] } },
+    ];
+    assert.deepEqual(
+      pod?.volumes?.filter(({ name }) => name === "cluster"),
+      [{ name: "cluster", projected: { sources } }],
+    );
+    assert.deepEqual(
+      pod.containers[0]?.volumeMounts?.filter(({ name }) => name === "cluster"),
+      [{ name: "cluster", mountPath: "/etc/sampan/cluster", readOnly: true }],
+    );
   },
   "azure.yaml": (manifests) => {
     const { variables } = registryOf(manifests);

@@ -116,6 +116,9 @@ function podProblems(workload: Workload): string[] {
     ...(manifest.spec?.volumeClaimTemplates ?? []).map(({ metadata }) => metadata.name),
   ];
   return [
+    ...(pod.volumes ?? [])
+      .filter((volume, at) => Object.keys(volume).length !== 2 || volumes.indexOf(volume.name) < at)
+      .map(({ name }) => `the volume ${name} must be defined once, with one source`),
     ...containers
       .flatMap((container) => container.volumeMounts ?? [])
       .filter(({ name }) => !volumes.includes(name))

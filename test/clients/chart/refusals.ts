@@ -60,6 +60,9 @@ export const refusals: readonly (readonly [values: string, says: RegExp])[] = [
   [route, /name a Gateway/],
   [`${route},expose.route.parentRefs[0].name=g,expose.tls.existingSecret=s`, /Gateway's listener/],
   ["outbound.httpsProxy=http://me:secret@proxy.test", /set outbound.existingSecret/],
+  ["reporter.url=https://r.test", /set reporter.enabled/],
+  ["reporter.enabled=true,registry.enabled=false", /the reporter has no registry/],
+  ["reporter.enabled=true,reporter.url=https://r.test", /set reporter.loginSecret/],
   ["p2p.enabled=true,p2p.supernode.replicas=0", /replicas/],
   ["p2p.enabled=true,p2p.agent.settings.listen=:80", /listen of the agent is set by the chart/],
 ];

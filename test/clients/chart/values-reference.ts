@@ -45,6 +45,7 @@ const constraints: Readonly<Record<string, Schema>> = {
     items: { type: "string", pattern: "^[a-z0-9][a-z0-9.-]*$" },
   },
   "configuration.url": url,
+  "reporter.url": url,
   "expose.type": oneOf("clusterIP", "nodePort", "loadBalancer", "ingress", "route"),
   "expose.host": optional("[a-z0-9]([a-z0-9.-]*[a-z0-9])?"),
   "expose.service.externalTrafficPolicy": oneOf("Cluster", "Local"),
@@ -142,6 +143,8 @@ function isRequired(value: Value): boolean {
   if (value.path.startsWith("masterKey")) return false;
   // One from 0.5.0 lacks these groups.
   if (/^(blobs|backup)\.azure/.test(value.path)) return false;
+  // One from 0.6.0 lacks this group.
+  if (value.path.startsWith("reporter")) return false;
   return value.members.length > 0 || (typeof value.default !== "object" && value.default !== "");
 }
 

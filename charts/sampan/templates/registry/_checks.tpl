@@ -72,7 +72,7 @@
 {{- end }}
 
 {{- /* Overriding these would bypass the checks above, or put a secret into the pod's manifest. */}}
-{{- $managed := concat (include "sampan.registry.settings" . | fromYaml | keys) (list "adminPassword" "storePassword" "s3AccessKey" "s3SecretKey" "backupPassphrase" "backupS3AccessKey" "backupS3SecretKey" "azureKey" "azureSas" "backupAzureKey" "backupAzureSas") }}
+{{- $managed := concat (include "sampan.registry.settings" . | fromYaml | keys) (list "adminPassword" "reporterToken" "storePassword" "s3AccessKey" "s3SecretKey" "backupPassphrase" "backupS3AccessKey" "backupS3SecretKey" "azureKey" "azureSas" "backupAzureKey" "backupAzureSas") }}
 {{- range $name := $managed }}
   {{- if hasKey ($registry.settings | default dict) $name }}
     {{- fail (printf "registry.settings.%s is set by the chart: use the value for it in the chart's README" $name) }}

@@ -77,6 +77,12 @@ may still be behind a load balancer with one, so only its headers know the schem
 store={{ .Values.store.type }} blobs={{ include "sampan.registry.blobs" . }}
 {{- end }}
 
+{{/* The generated Secret with which the release's reporter logs in, or nothing. */}}
+{{- define "sampan.registry.reporterSecret" -}}
+{{- $reporter := .Values.reporter | default dict }}
+{{- if and $reporter.enabled (not $reporter.loginSecret) }}{{ include "sampan.name" (list . "reporter") }}{{ end }}
+{{- end }}
+
 {{/* The Secrets to mount, as YAML: for each directory in /etc/sampan, the key of each file. */}}
 {{- define "sampan.registry.secrets" -}}
 {{- $registry := .Values.registry -}}
@@ -103,6 +109,11 @@ master-key:
 {{- include "sampan.backup.secrets" . }}
 {{- with include "sampan.p2p.preheatSecret" . }}
 preheat-token:
+  name: {{ quote . }}
+  files: {token: token}
+{{- end }}
+{{- with include "sampan.registry.reporterSecret" . }}
+reporter-token:
   name: {{ quote . }}
   files: {token: token}
 {{- end }}
@@ -200,6 +211,9 @@ supernodeUrls:
   {{- range include "sampan.p2p.supernodes" . | splitList "," }}
   - http://{{ trimSuffix ":8002" . }}:8003
   {{- end }}
+{{- end }}
+{{- if hasKey $secrets "reporter-token" }}
+reporterTokenFile: /etc/sampan/reporter-token/token
 {{- end }}
 {{- if hasKey $secrets "master-key" }}
 masterKeyFile: /etc/sampan/master-key/keys

@@ -11,6 +11,7 @@ blobs:
   s3: {bucket: images, accessKey: id, secretKey: secret}
 kv: {enabled: true}
 p2p: {enabled: true, supernode: {settings: {preheatManagesNodes: true}}, agent: {contentStore: /var/lib/containerd/io.containerd.content.v1.content, runtimeSocket: /run/containerd/containerd.sock}}
+reporter: {enabled: true}
 outbound:
   caBundle: {configMap: my-cas}
   httpsProxy: http://proxy.example.com:3128

@@ -4,5 +4,6 @@ expose:
   service: {nodePort: 30443}
   tls:
     certManager: {issuer: my-issuer}
+reporter: {enabled: true}
 registry:
   persistence: {storageClass: "-"}

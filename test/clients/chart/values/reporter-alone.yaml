@@ -1,0 +1,7 @@
+registry: {enabled: false}
+reporter:
+  enabled: true
+  url: https://registry.example.com
+  loginSecret: my-robot
+outbound:
+  caBundle: {configMap: my-cas}
