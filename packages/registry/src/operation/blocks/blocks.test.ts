@@ -7,6 +7,7 @@ import { createScannerCredentials } from "../../access/index.ts";
 import { withSnapshot } from "../../base/index.ts";
 import { readBlocks } from "../../content/index.ts";
 import { attachCopy } from "../../content/lazy-pull/testing/attach-copy.ts";
+import { saveTrashSettings } from "../../content/trash/period/period.store.ts";
 import { block, pull, statusesOf, unblock } from "../../remote/blocks/testing/requests.ts";
 import { openSite, until } from "../../remote/replication/testing/sites.ts";
 
@@ -47,6 +48,7 @@ test("a deleted image is blocked by its tag in the recycle bin, or by its digest
   const site = await openSite(t);
   const child = await site.push("library/app", "a");
   const index = await site.pushIndex("library/app:1", [child]);
+  ok((await saveTrashSettings(site.store, { retentionMs: 3_600_000 })).ok);
   await site.remove("library/app", index.digest);
   deepEqual((await block(site, "library/app:1")).manifests, [child.digest]);
   const unknown = `sha256:${"0".repeat(64)}`;

@@ -33,6 +33,7 @@ describe("blocks", { concurrency: true }, () => {
       await replica.push("own/app:1", "a");
       let refused = 0;
       other.faults.intercept = (request) => {
+        if (request.url?.includes("/system/")) return false;
         refused += Number(request.url?.includes("/blocks"));
         return Boolean(request.socket.destroy());
       };
