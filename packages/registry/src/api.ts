@@ -45,6 +45,8 @@ type AnyRoute =
   | In<typeof import("./recovery/copies/copies.api.ts")>
   | In<typeof import("./operation/damaged-records/repair.api.ts")>
   | In<typeof import("./content/gc/gc.api.ts")>
+  | In<typeof import("./content/running/in-use.api.ts")>
+  | In<typeof import("./content/running/silence.api.ts")>
   | In<typeof import("./access/groups/groups.api.ts")>
   | In<typeof import("./operation/health/diagnosis.api.ts")>
   | In<typeof import("./operation/health/health.api.ts")>

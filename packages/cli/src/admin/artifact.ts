@@ -7,10 +7,11 @@ import { CommandFailure } from "../failure.ts";
 import { artifactPages, listedWord, withoutZeroTimes } from "./client/artifacts.ts";
 import { printRows } from "./client/lists.ts";
 import { parseArtifact } from "./client/names.ts";
-import { confirm, printDone, printObject, yesOption } from "./client/results.ts";
+import { printDone, printObject, yesOption } from "./client/results.ts";
 import type { ServerClient } from "./client/server-client.ts";
 import { wholeSeconds } from "./client/times.ts";
 import { type Noun, verb } from "./client/verb.ts";
+import { confirmDeletion, runningLines } from "./in-use.ts";
 import { convertVerb, lazyPullText } from "./lazy-pull.ts";
 import { modelFacts, modelVerbs, typeName } from "./models.ts";
 import { scanOf, scanText, shortScanText } from "./scanning/severity.ts";
@@ -142,12 +143,15 @@ const remove = verb<DeleteOptions>({
     const artifact = await readArtifact(call.server, name);
     const tags = tagsOf(artifact);
     const undo = await prepareUndo(call, named.project);
-    if (tags !== "" || call.options.permanent) {
-      const withTags = tags === "" ? "" : ` and its tags (${tags})`;
-      await confirm(call, `${artifact.digest}${withTags} will be deleted.${undo.notice}`);
-    }
-    // The tag may have moved while the prompt was open.
+    // The tag may move while the prompt is open.
     const confirmed = { ...named, reference: artifact.digest ?? named.reference };
+    const withTags = tags === "" ? "" : ` and its tags (${tags})`;
+    await confirmDeletion(call, `${artifact.digest}${withTags} will be deleted.${undo.notice}`, {
+      running: await runningLines(
+        call.server.ask(`GET ${artifactRoute}/in-use`, { params: confirmed }),
+      ),
+      isNeeded: tags !== "" || call.options.permanent === true,
+    });
     const { body } = await call.server.demand(`DELETE ${artifactRoute}`, {
       params: confirmed,
       query: { permanent: call.options.permanent },

@@ -11,10 +11,11 @@ import { invalidValue } from "../input.ts";
 import { pagesOf, printRows } from "./client/lists.ts";
 import { parseRepository, parseRepositoryOrArtifact } from "./client/names.ts";
 import { conditions, fuzzy } from "./client/paths.ts";
-import { confirm, printDone, printObject, yesOption } from "./client/results.ts";
+import { printDone, printObject, yesOption } from "./client/results.ts";
 import type { ServerClient } from "./client/server-client.ts";
 import { wholeSeconds } from "./client/times.ts";
 import { type Noun, verb } from "./client/verb.ts";
+import { confirmDeletion, runningLines } from "./in-use.ts";
 import {
   type DeleteOptions,
   permanentOption,
@@ -167,13 +168,23 @@ const remove = verb<DeleteOptions>({
     const { artifact_count: count = 0 } = body;
     const what = count === 1 ? "1 artifact" : `${count} artifacts`;
     const undo = await prepareUndo(call, named.project);
+    const inUse = call.server.ask(`GET ${repositoryRoute}/in-use`, { params: named });
     if (call.options.permanent) {
-      await confirm(
+      const inBin = call.server.ask("GET /projects/:project/trash/in-use", {
+        params: { project: named.project },
+        query: { repository: named.repository },
+      });
+      await confirmDeletion(
         call,
         `${name}, its ${what} and its entries in the recycle bin will be deleted.${undo.notice}`,
+        { running: await runningLines(inUse, inBin) },
       );
-    } else if (count > 0)
-      await confirm(call, `${name} has ${what}, which will be deleted.${undo.notice}`);
+    } else {
+      await confirmDeletion(call, `${name} has ${what}, which will be deleted.${undo.notice}`, {
+        running: await runningLines(inUse),
+        isNeeded: count > 0,
+      });
+    }
     const deleted = await call.server.demand(`DELETE ${repositoryRoute}`, {
       params: named,
       query: { permanent: call.options.permanent },

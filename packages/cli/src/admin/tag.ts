@@ -9,10 +9,11 @@ import { artifactPages, listedWord } from "./client/artifacts.ts";
 import { printList, printRows } from "./client/lists.ts";
 import { parseArtifact } from "./client/names.ts";
 import { markNotes, patternOf } from "./client/patterns.ts";
-import { printDone } from "./client/results.ts";
+import { printDone, yesOption } from "./client/results.ts";
 import { countMatches, warnOfProjectPrefix } from "./client/rule-matches.ts";
 import { wholeSeconds } from "./client/times.ts";
 import { type Noun, type VerbOption, verb } from "./client/verb.ts";
+import { confirmDeletion, runningLines } from "./in-use.ts";
 import type { RuleOptions } from "./retention/options.ts";
 import { noteMinimums } from "./retention/policy.ts";
 import { history, rollback } from "./tag-history.ts";
@@ -94,15 +95,25 @@ const create = verb({
   },
 });
 
-const remove = verb({
+const remove = verb<{ yes?: boolean }>({
   name: "delete",
   words: { "<TAG>": "PROJECT/REPOSITORY:TAG" },
   description: "Delete a tag. The artifact remains available by its digest and its other tags.",
+  options: [yesOption],
+  notes: "Asks for confirmation before it deletes the last tag of a running image.",
   examples: ["sampan tag delete team-a/app:old"],
   async run(call, name) {
     const artifact = parseArtifact(name, call.server.url);
     const { project, repository, reference } = artifact;
     const undo = await prepareUndo(call, project);
+    const running = await runningLines(
+      call.server.ask(`GET ${artifactRoute}/in-use`, { params: artifact }),
+    );
+    if (running.length > 0) {
+      const { body } = await call.server.demand(`GET ${artifactRoute}`, { params: artifact });
+      if ((body.tags?.length ?? 0) <= 1)
+        await confirmDeletion(call, `Its last tag, ${reference}, will be deleted.`, { running });
+    }
     await call.server.demand(`DELETE ${artifactRoute}/tags/:tag`, {
       params: { ...artifact, tag: reference },
     });

@@ -86,4 +86,4 @@ export { LoginBackoff } from "./requests/login-backoff.ts";
 export { sendFollowing } from "./requests/redirects.ts";
 export { isTransferFault, isTransientStatus, readRetryAfter } from "./requests/retries.ts";
 export { isTokenUrl, RetryAfter, withAnnouncedWaits } from "./requests/retry-after.ts";
-export { isSuperseded } from "./tag-versions.ts";
+export { isRunning, isSuperseded } from "./tag-versions.ts";

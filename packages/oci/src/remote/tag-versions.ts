@@ -109,3 +109,8 @@ export interface TagWriteOptions {
 export function isSuperseded(failure: Pick<RemoteFailure, "errors">): boolean {
   return failure.errors.some(({ code }) => code === distributionErrors["tag-superseded"].code);
 }
+
+/** Returns true if a Sampan has refused a replicated deletion because a node runs the image. */
+export function isRunning(failure: Pick<RemoteFailure, "errors">): boolean {
+  return failure.errors.some(({ detail }) => Object(detail).running === true);
+}

@@ -15,6 +15,7 @@ import type { ReconversionDeps } from "./lazy-pull/reconversion.ts";
 import { createQuotasFeature } from "./quotas/feature.ts";
 import { type ReporterTokenDeps, withReporterToken } from "./running/reporter-token.ts";
 import { reportRoutes } from "./running/reports.api.ts";
+import { createProtectionFeature } from "./running/protection-feature.ts";
 import { createTagHistoryFeature } from "./tag-history/feature.ts";
 import { createTrashFeature } from "./trash/feature.ts";
 
@@ -42,6 +43,7 @@ export function createContentArea(
     createQuotasFeature(env, deps),
     { routes: withReporterToken(deps, reportRoutes) },
     createGcFeature(env, deps, options),
+    createProtectionFeature(env, deps),
   ];
   return { features, listIndex: artifacts.listIndex };
 }

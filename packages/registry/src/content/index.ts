@@ -435,6 +435,16 @@ export {
   listDeletions,
   withReleasedQuota,
 } from "./repositories/repository-removal.ts";
+export { inUseReply, runningInTrash } from "./running/in-use.api.ts";
+export { isEntryProtected, listRunningIn } from "./running/in-use.store.ts";
+export { awaitInventory } from "./running/listening.job.ts";
+export { isCatchingUp } from "./running/listening.store.ts";
+export {
+  explainProtection,
+  findProtection,
+  findProtections,
+  type Protection,
+} from "./running/protection.store.ts";
 export { applyReports } from "./running/reports.store.ts";
 export {
   formsOf,

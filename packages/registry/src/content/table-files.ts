@@ -32,6 +32,8 @@ export * as quotas from "./quotas/tables.store.ts";
 export * as contentReferences from "./references.ts";
 export * as importedContent from "./repositories/imported.store.ts";
 export * as contentRepositories from "./repositories/repositories.ts";
+export * as runningListening from "./running/listening.store.ts";
+export * as runningSilence from "./running/silence.store.ts";
 export * as running from "./running/tables.store.ts";
 export * as tagHistoryChanges from "./tag-history/changes.store.ts";
 export * as tagHistoryHorizon from "./tag-history/horizon.store.ts";

@@ -14,11 +14,12 @@ import { CommandFailure } from "../../failure.ts";
 import { programName } from "../../program-name.ts";
 import { pagesOf, printList } from "../client/lists.ts";
 import { conditions, fuzzy } from "../client/paths.ts";
-import { confirm, printDone, printObject, yesOption } from "../client/results.ts";
+import { printDone, printObject, yesOption } from "../client/results.ts";
 import type { ServerClient } from "../client/server-client.ts";
 import { limitSize, parseLimit } from "../client/sizes.ts";
 import { wholeSeconds } from "../client/times.ts";
 import { type Call, type Noun, verb } from "../client/verb.ts";
+import { confirmDeletion, runningLines } from "../in-use.ts";
 import { findRegistry } from "../registry.ts";
 import {
   confirmPeriod,
@@ -255,13 +256,25 @@ const remove = verb<DeleteOptions>({
     const period = periodIn(answer);
     const undo = undoWithin(call, answer, { needsAdministrator: true });
     const what = count === 1 ? "1 repository" : `${count} repositories`;
+    const params = { project: name };
+    const inUse = server.ask("GET /projects/:project/in-use", { params });
     if (call.options.permanent) {
-      await confirm(
+      const inBin = server.ask("GET /projects/:project/trash/in-use", { params });
+      await confirmDeletion(
         call,
         `${name}, its ${what} and its recycle bin will be deleted.${undo.notice}`,
+        { running: await runningLines(inUse, inBin) },
       );
-    } else if (count > 0)
-      await confirm(call, `${name} has ${what}, whose images will be deleted.${undo.notice}`);
+    } else {
+      await confirmDeletion(
+        call,
+        `${name} has ${what}, whose images will be deleted.${undo.notice}`,
+        {
+          running: await runningLines(inUse),
+          isNeeded: count > 0,
+        },
+      );
+    }
     if (count > 0) await refuseImmutable(server, name);
     // The servers that report a period also delete the contents themselves.
     const recursive = count > 0 && period !== undefined;

@@ -67,10 +67,11 @@ function resultOf(counts: Task | Execution, isDryRun: boolean | undefined): stri
   const spared = counts.spared
     ? `; spared ${counts.spared} that no rule retains, for seven days from their restore`
     : "";
+  const running = counts.running ? `; kept ${counts.running} because of running containers` : "";
   const emptied = counts.emptied
     ? `; ${counts.emptied} ${counts.emptied === 1 ? "repository" : "repositories"} left empty`
     : "";
-  return `${isDryRun ? "would delete" : "deleted"} ${what}, freeing ${now}${later}${spared}${emptied}`;
+  return `${isDryRun ? "would delete" : "deleted"} ${what}, freeing ${now}${later}${spared}${running}${emptied}`;
 }
 
 export function summaryOf(execution: Execution): string {

@@ -7,9 +7,10 @@ import { CommandFailure } from "../../failure.ts";
 import { rejectUnused } from "../../input.ts";
 import { parseId, stateOf } from "../client/executions.ts";
 import { printList, printRows, type Rows } from "../client/lists.ts";
-import { confirm, printDone, printObject, yesOption } from "../client/results.ts";
+import { printDone, printObject, yesOption } from "../client/results.ts";
 import { wholeSeconds } from "../client/times.ts";
 import { type Call, type Noun, verb } from "../client/verb.ts";
+import { confirmDeletion, runningLines } from "../in-use.ts";
 import { causeText } from "../tag-history.ts";
 import { entryCount, findStatus, periodText, usageText, warnOfHeld } from "./notices.ts";
 import { countsText, restoreVerb, tagsText } from "./restore.ts";
@@ -144,9 +145,11 @@ const purge = verb<PurgeOptions>({
     const what = isAll
       ? `Everything in the recycle bin of ${text}`
       : `Every entry with an artifact of ${text}`;
-    await confirm(
+    const inUse = call.server.ask("GET /projects/:project/trash/in-use", { params, query });
+    await confirmDeletion(
       call,
       `${what} will be purged (${entryCount(count)} now). This cannot be undone.`,
+      { running: await runningLines(inUse) },
     );
     const { body } = await call.server.demand("DELETE /projects/:project/trash", {
       params,
@@ -160,10 +163,11 @@ const purge = verb<PurgeOptions>({
 async function purgeProject(call: Call<PurgeOptions>, deleted: ApiDeletedProject): Promise<void> {
   if (call.options.dryRun) return printRows(call, [[deleted]], projectRows);
   const what = `deleted project ${deleted.name} and its recycle bin`;
-  await confirm(call, `The ${what} will be purged. This cannot be undone.`);
-  const { body } = await call.server.demand("DELETE /trash/projects/:id", {
-    params: { id: deleted.project_id },
+  const params = { id: deleted.project_id };
+  await confirmDeletion(call, `The ${what} will be purged. This cannot be undone.`, {
+    running: await runningLines(call.server.ask("GET /trash/projects/:id/in-use", { params })),
   });
+  const { body } = await call.server.demand("DELETE /trash/projects/:id", { params });
   printDone(call, { text: `purged the ${what}`, json: deleted });
   warnOfHeld(call, body);
 }

@@ -31,6 +31,9 @@ function useDeletion(repository: string) {
   return {
     remove: ({ digest }: ApiArtifact, query: { readonly permanent?: true }) =>
       send(`DELETE ${artifactRoute}`, { params: artifactParams(repository, digest), query }),
+    findInUse: ({ digest }: ApiArtifact) => [
+      send(`GET ${artifactRoute}/in-use`, { params: artifactParams(repository, digest) }),
+    ],
     includes: ({ digest }: ApiArtifact, blob: ApiHeldBlob) =>
       blob.repository === repository && blob.manifest === digest,
     success: (count: number) => t("artifactDeleted", { count }),

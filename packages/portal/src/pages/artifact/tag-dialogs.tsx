@@ -6,8 +6,9 @@ import { type ReactNode, useRef, useState } from "react";
 import { send } from "../../api/client.ts";
 import { notify } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
-import { ConfirmDialog, FormDialog } from "../../components/dialogs.tsx";
+import { FormDialog } from "../../components/dialogs.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
+import { InUseDialog } from "../undo/in-use.tsx";
 import { restoreEntry, rollBack, type Undo, undoAll } from "../undo/outcomes.tsx";
 import { usePeriod } from "../undo/period.tsx";
 import { offerUndo } from "../undo/undo-offer.tsx";
@@ -90,9 +91,20 @@ export function RemoveTagDialog({
     if (project.registry_id) notify(message, "green");
     else offerUndo(message, undoAll(removed.map(undoOf)));
   };
+  const findIfUntagged = async ([digest, rows]: [string, TagRow[]]) => {
+    const params = artifactParams(repository, digest);
+    const inUse = await send(`GET ${artifactRoute}/in-use`, { params });
+    if (inUse.total === 0) return null;
+    const query = { page_size: 0 };
+    const tags = (await send(`GET ${artifactRoute}/tags`, { params, query })) ?? [];
+    return tags.every((tag) => rows.some(({ name }) => name === tag.name)) ? inUse : null;
+  };
   const [first, second] = batch.rows;
   return (
-    <ConfirmDialog
+    <InUseDialog
+      findInUse={() =>
+        [...Map.groupBy(batch.rows, ({ artifact }) => artifact.digest)].map(findIfUntagged)
+      }
       title={t("removeTags", { count: batch.rows.length })}
       submitLabel={common("remove")}
       submit={submit}
@@ -106,6 +118,6 @@ export function RemoveTagDialog({
           })
         : t("removeTagsWarning", { tags: namesOf(batch.rows) })}{" "}
       {!project.registry_id && t("removeTagUndo")}
-    </ConfirmDialog>
+    </InUseDialog>
   );
 }

@@ -40,6 +40,17 @@ export function DeleteRepositoriesDialog({
       remove={({ name }, query) =>
         send(`DELETE ${repositoryRoute}`, { params: repositoryParams(name), query })
       }
+      findInUse={({ name }, isPermanent) => {
+        const { project } = repositoryParams(name);
+        const inBin = {
+          params: { project },
+          query: { repository: name.slice(name.indexOf("/") + 1) },
+        };
+        return [
+          send(`GET ${repositoryRoute}/in-use`, { params: repositoryParams(name) }),
+          ...(isPermanent ? [send("GET /projects/:project/trash/in-use", inBin)] : []),
+        ];
+      }}
       includes={({ name }, blob) => blob.repository === name}
       undoOf={({ name, artifact_count }) =>
         artifact_count > 0 ? (report) => restoreRepository(name, report) : null

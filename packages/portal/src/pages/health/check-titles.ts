@@ -29,6 +29,8 @@ const chinese: Readonly<Record<string, string>> = {
   "store-unstable": "元数据存储反复回退",
   "gc-paused": "垃圾回收已暂停",
   "gc-stalled": "垃圾回收进度滞后",
+  "running-node-dropped": "静默节点的镜像不再受保护",
+  "running-node-silent": "节点已停止报告其镜像",
   "groups-of-other-issuer": "用户组属于旧的颁发者",
   "vex-inexact": "VEX 文档的豁免范围可能超出其声明",
   "image-end-of-life": "镜像的操作系统即将或已经停止维护",

@@ -57,6 +57,10 @@ function DeleteDialog({ onClose }: { onClose: () => void }): ReactNode {
       remove={(_, query) =>
         send("DELETE /projects/:project", { params, query: { recursive: isConfirmed, ...query } })
       }
+      findInUse={(_, isPermanent) => [
+        send("GET /projects/:project/in-use", { params }),
+        ...(isPermanent ? [send("GET /projects/:project/trash/in-use", { params })] : []),
+      ]}
       isDisabled={obstacle !== undefined || (count > 0 && !isConfirmed)}
       success={() => t("projectDeleted")}
       undoOf={() => (isAdmin ? () => restoreProject(id) : null)}

@@ -17,6 +17,7 @@ const verdictColors = {
   IMMUTABLE: "blue",
   REFERENCED: "blue",
   RECENT: "blue",
+  RUNNING: "blue",
   RESTORED: "blue",
   CHANGED: "blue",
   UNCERTAIN: "orange",

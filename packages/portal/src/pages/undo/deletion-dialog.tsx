@@ -1,14 +1,15 @@
 // Asks before deleting artifacts, repositories or a project, and states whether that can be undone.
 
 import { Checkbox, Stack, Text } from "@mantine/core";
-import type { ApiHeldBlob, ApiPurged } from "@sampan/registry/schema";
+import type { ApiHeldBlob, ApiInUse, ApiPurged } from "@sampan/registry/schema";
 import { type ReactNode, useState } from "react";
 import { ApiError } from "../../api/client.ts";
 import { notify } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
-import { ConfirmDialog, type DialogProps } from "../../components/dialogs.tsx";
+import type { DialogProps } from "../../components/dialogs.tsx";
 import type { Batch } from "../../components/selection.ts";
 import { useCommonText } from "../../i18n/shared-messages.ts";
+import { InUseDialog } from "./in-use.tsx";
 import { useText } from "./messages.ts";
 import { reportPurges, type Undo, undoAll } from "./outcomes.tsx";
 import { PeriodNote, usePeriod } from "./period.tsx";
@@ -20,6 +21,8 @@ export interface DeletionDialogProps<Row> extends DialogProps {
   readonly rank?: (row: Row) => number;
   /** Sends the deletion. Only a permanent one has a reply. */
   readonly remove: (row: Row, query: { readonly permanent?: true }) => Promise<ApiPurged>;
+  /** Requests the running images that the deletion would take. */
+  readonly findInUse: (row: Row, isPermanent: boolean) => Promise<ApiInUse>[];
   /** Returns true if the row includes what holds the blob. A batch of one row does not need it. */
   readonly includes?: (row: Row, blob: ApiHeldBlob) => boolean;
   readonly success: (count: number) => string;
@@ -62,7 +65,9 @@ export function DeletionDialog<Row>(props: DeletionDialogProps<Row>): ReactNode 
     else notify(success(count), "green");
   };
   return (
-    <ConfirmDialog
+    <InUseDialog
+      findInUse={() => batch.rows.flatMap((row) => props.findInUse(row, isPermanent))}
+      scope={String(isPermanent)}
       title={title}
       submitLabel={isPermanent ? t("purge") : common("delete")}
       // A cached period could promise an undo after the bin was turned off.
@@ -91,6 +96,6 @@ export function DeletionDialog<Row>(props: DeletionDialogProps<Row>): ReactNode 
           />
         )}
       </Stack>
-    </ConfirmDialog>
+    </InUseDialog>
   );
 }

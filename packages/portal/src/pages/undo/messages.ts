@@ -77,6 +77,12 @@ export const { useText, text } = defineMessages(
     mayBeDeleting:
       "The registry did not respond, but may still be deleting. " +
       "Reload the page later, and check the recycle bin.",
+    inUse_one: "1 image is running",
+    inUse_other: "{{count}} images are running",
+    inUseHint: "The containers keep running, but may fail to start again or on another node.",
+    inUseOn_one: "{{name}} on 1 node",
+    inUseOn_other: "{{name}} on {{count}} nodes",
+    inUseUnknown: "Cannot check which images are running",
     cannotUndo: "This cannot be undone.",
     purgePresentWarning:
       "This deletes only the entry, and cannot be undone. The artifact stays in its repository.",
@@ -227,6 +233,10 @@ export const { useText, text } = defineMessages(
 
     purge: "永久删除",
     permanentHint: "不放入回收站，例如用于清除泄露的密钥。",
+    inUse: "有 {{count}} 个镜像正在运行",
+    inUseHint: "容器会继续运行，但可能无法重新启动，也可能无法在其他节点上启动。",
+    inUseOn: "{{name}}，位于 {{count}} 个节点",
+    inUseUnknown: "无法检查哪些镜像正在运行",
     cannotUndo: "此操作无法撤销。",
     purgePresentWarning: "仅删除此条目，且无法撤销。制品仍保留在镜像仓库中。",
     emptyBin: "清空回收站",

@@ -8,7 +8,7 @@ import { send } from "../../api/client.ts";
 import { usePage } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
 import { type Column, DataTable } from "../../components/data-table.tsx";
-import { ConfirmDialog, FormDialog } from "../../components/dialogs.tsx";
+import { FormDialog } from "../../components/dialogs.tsx";
 import { useListState } from "../../components/list-state.ts";
 import { EmptyState } from "../../components/states.tsx";
 import { RowMenu, Toolbar } from "../../components/toolbar.tsx";
@@ -17,6 +17,7 @@ import { useCommonText } from "../../i18n/shared-messages.ts";
 import { shortDigest } from "../artifact/artifact-facts.ts";
 import { causeText, PastArtifact } from "./change-parts.tsx";
 import { BinFigures } from "./figures.tsx";
+import { InUseDialog } from "./in-use.tsx";
 import { useText } from "./messages.ts";
 import { reportPurge, restoreEntry } from "./outcomes.tsx";
 import { TurnOnSuggestion } from "./period.tsx";
@@ -120,7 +121,12 @@ export function ProjectBin(): ReactNode {
       {open?.type === "restore" && <RestoreEntryDialog entry={open.entry} onClose={close} />}
       {open?.type === "undo" && <RestoreDialog selection={open.selection} onClose={close} />}
       {open?.type === "purge" && (
-        <ConfirmDialog
+        <InUseDialog
+          findInUse={() => {
+            const { repository, digest } = open.entry;
+            const query = { repository: repository.slice(project.name.length + 1), digest };
+            return [send("GET /projects/:project/trash/in-use", { params, query })];
+          }}
           title={t("purge")}
           submitLabel={t("purge")}
           submit={() =>
@@ -134,10 +140,11 @@ export function ProjectBin(): ReactNode {
           <Text inherit mt="sm">
             {t(open.entry.present ? "purgePresentWarning" : "cannotUndo")}
           </Text>
-        </ConfirmDialog>
+        </InUseDialog>
       )}
       {open?.type === "empty" && (
-        <ConfirmDialog
+        <InUseDialog
+          findInUse={() => [send("GET /projects/:project/trash/in-use", { params })]}
           title={t("emptyBin")}
           submitLabel={t("purge")}
           submit={() =>
@@ -148,7 +155,7 @@ export function ProjectBin(): ReactNode {
           onClose={close}
         >
           {t("emptyWarning", { name: project.name })} {t("cannotUndo")}
-        </ConfirmDialog>
+        </InUseDialog>
       )}
     </>
   );

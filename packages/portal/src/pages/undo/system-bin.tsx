@@ -7,7 +7,7 @@ import { type ReactNode, useState } from "react";
 import { send } from "../../api/client.ts";
 import { usePage } from "../../api/queries.ts";
 import { type Column, DataTable } from "../../components/data-table.tsx";
-import { ConfirmDialog, FormDialog } from "../../components/dialogs.tsx";
+import { FormDialog } from "../../components/dialogs.tsx";
 import { useListState } from "../../components/list-state.ts";
 import { PageHeader, Section } from "../../components/page.tsx";
 import { EmptyState } from "../../components/states.tsx";
@@ -15,6 +15,7 @@ import { RowMenu } from "../../components/toolbar.tsx";
 import { Time } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { BinFigures } from "./figures.tsx";
+import { InUseDialog } from "./in-use.tsx";
 import { useText } from "./messages.ts";
 import { reportPurge } from "./outcomes.tsx";
 import { TurnOnSuggestion } from "./period.tsx";
@@ -81,7 +82,10 @@ export function SystemBin(): ReactNode {
       </Stack>
       {restoring && <RestoreProjectDialog project={restoring} onClose={() => setRestoring(null)} />}
       {purging && (
-        <ConfirmDialog
+        <InUseDialog
+          findInUse={() => [
+            send("GET /trash/projects/:id/in-use", { params: { id: purging.project_id } }),
+          ]}
           title={t("purge")}
           submitLabel={t("purge")}
           submit={() =>
@@ -92,7 +96,7 @@ export function SystemBin(): ReactNode {
           onClose={() => setPurging(null)}
         >
           {t("purgeProjectWarning", { name: purging.name })} {t("cannotUndo")}
-        </ConfirmDialog>
+        </InUseDialog>
       )}
     </>
   );

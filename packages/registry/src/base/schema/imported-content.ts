@@ -133,10 +133,11 @@ export const importedDeletionSchema = {
     /**
      * These are the reasons to keep it. `local`: a user has pushed, tagged or signed it here. `listed`:
      * an index lists it. `attached`: it is an accessory of `subject`. `no-bin`: the recycle bin is off.
+     * `running`: a node runs it, or may run it.
      */
     state: {
       type: "string",
-      enum: ["deleted", "absent", "local", "listed", "attached", "immutable", "no-bin"],
+      enum: ["deleted", "absent", "local", "listed", "attached", "immutable", "no-bin", "running"],
     },
     subject: { type: "string" },
     /** The number of other manifests and accessory tags that go with an artifact. */

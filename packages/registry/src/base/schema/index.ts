@@ -24,6 +24,7 @@ export * from "./immutable.ts";
 export * from "./import-ids.ts";
 export * from "./import-ledger.ts";
 export * from "./imported-content.ts";
+export * from "./in-use.ts";
 export * from "./infrastructure.ts";
 export * from "./job.ts";
 export { type ApiKey, type KeyKind, keyKinds } from "./keys.ts";

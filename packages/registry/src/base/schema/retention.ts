@@ -142,6 +142,8 @@ const counts = {
   trash_bytes: integer,
   /** The part of `retained` that stays only because it was restored recently. Absent if there is none. */
   spared: integer,
+  /** The part of `retained` that stays only because it runs. Absent if there is none. */
+  running: integer,
   /** The repositories that lose all their tags or, without tags, all artifacts. Absent if there is none. */
   emptied: integer,
 } as const;
@@ -241,6 +243,8 @@ export const pullTimesSchema = {
         properties: { digest: { type: "string" }, age_ms: { type: "integer" } },
       },
     },
+    /** The digests that nodes run, also through an index, a child or an eStargz copy. */
+    running: { type: "array", items: { type: "string" } },
     /** False if pulls may be missing, for example because a replica did not answer. */
     complete: { type: "boolean" },
     /** Identifies the sites that need not be asked again. */

@@ -12,6 +12,8 @@ import {
   type JobKind,
   withSnapshot,
 } from "../../base/index.ts";
+import { awaitInventory } from "../running/listening.job.ts";
+import { explainProtection, type Protection } from "../running/protection.store.ts";
 import { listOldestEntries } from "../trash/entries/search.store.ts";
 import type { Collector, Freed } from "./collect.job.ts";
 import { garbageCollection } from "./collect.job.ts";
@@ -58,7 +60,10 @@ export function createGarbageCollection(
           const until = new Date(untilMs).toISOString();
           log.warn(`untagged ${manifestName(manifest)} was restored and is kept until ${until}`);
         },
+        kept: (manifest: Parameters<typeof manifestName>[0], protection: Protection) =>
+          log.info(`untagged ${manifestName(manifest)} is kept: ${explainProtection(protection)}`),
       };
+      if (untagged) await awaitInventory(context, deps.store, signal);
       const oldest = await withSnapshot(deps.store, (at) => listOldestEntries(at, { limit: 1 }));
       if (oldest.length > 0)
         log.info("artifacts in the recycle bin stay until they expire or are purged");

@@ -22,6 +22,7 @@ import type { ManifestOf } from "../manifests/manifest-records.ts";
 import { listManifests } from "../manifests/manifests.ts";
 import type { RepositoryCursor } from "../repositories/repositories.ts";
 import { listRepositoryNames } from "../repositories/repositories.ts";
+import { findProtection, type Protection } from "../running/protection.store.ts";
 import { hasTrash } from "../trash/entries/capture.store.ts";
 import { readSparedUntil, sparedMs } from "../trash/restored.store.ts";
 import { restampPushes } from "./future-pushes.store.ts";
@@ -41,6 +42,8 @@ export interface UntaggedWalk {
   found(manifest: ManifestOf): void;
   /** Called for an untagged manifest that stays because it was restored. */
   spared?(manifest: ManifestOf, untilMs: number): void;
+  /** Called for one that stays because it runs, or may run. */
+  kept?(manifest: ManifestOf, protection: Protection): void;
 }
 
 const repositoriesPage = 500;
@@ -64,7 +67,7 @@ export async function deleteUntagged(deps: UntaggedDeps, walk: UntaggedWalk): Pr
       }
       if (await isSpared(deps, walk, manifest)) return;
       // A manifest that is needed after all, or whose deletion fails, is left to the next run.
-      await deleteArtifact(store, {
+      const deleted = await deleteArtifact(store, {
         ...manifest,
         actor: walk.actor,
         cause: walk.cause ?? { type: "gc" },
@@ -72,6 +75,8 @@ export async function deleteUntagged(deps: UntaggedDeps, walk: UntaggedWalk): Pr
         keepSinceMs: walk.sinceMs,
         onDeleted: walk.found,
       });
+      if (!deleted.ok && deleted.error.code === "manifest-in-use" && deleted.error.protection)
+        walk.kept?.(manifest, deleted.error.protection);
     }),
   );
 }
@@ -115,6 +120,8 @@ export async function estimateUntagged(
     eachUnneeded(deps, { repository, sinceMs: walk.sinceMs, gone }, async (root) => {
       if (gone.has(manifestName(root)) || gone.size >= estimatedMax) return;
       if (await isSpared(deps, walk, root)) return;
+      const protection = await withSnapshot(deps.store, (reader) => findProtection(reader, root));
+      if (protection !== null) return walk.kept?.(root, protection);
       const manifests = await withSnapshot(deps.store, async (reader) => {
         const plan = await planDeletion(reader, root, { gone, keepSinceMs: walk.sinceMs });
         if (await hasTrash(reader, repository)) binned.add(repository);

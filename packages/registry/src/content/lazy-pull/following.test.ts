@@ -37,6 +37,7 @@ import { listManifests } from "../manifests/manifests.ts";
 import { putPullTime } from "../pulls/pulls.store.ts";
 import { setQuota } from "../quotas/quotas.store.ts";
 import { quotaRecords } from "../quotas/tables.store.ts";
+import { runOn } from "../running/testing/nodes.ts";
 import { resolveLazyTag } from "../tags/lazy-tags.ts";
 import { removeCopy } from "./removal.ts";
 import { attachCopy } from "./testing/attach-copy.ts";
@@ -323,15 +324,18 @@ gateTest(
   },
 );
 
-test("a full disk takes only the copies of images that are neither new nor ever pulled", () =>
+test("a full disk takes only the copies of images that are not new, running or ever pulled", () =>
   withMeta({}, async ({ env, store }) => {
     await pushConverted(store, "idle");
     await pushConverted(store, "new", ["new"], env.clock.now());
     const { digest } = (await pushConverted(store, "pulled")).image;
     await store.transact((at) => putPullTime(at, { repository: app, digest }, 2_000));
+    await runOn({ env, store }, "n", [(await pushConverted(store, "running")).image]);
     const deps = { store, flushPulls: async () => {} };
     for await (const copy of listUnusedCopies(env, deps, new AbortController().signal))
       assert.ok(await copy.remove());
-    const copies = await Promise.all(["idle", "new", "pulled"].map((tag) => lazy(store, tag)));
-    assert.deepEqual(copies.map(Boolean), [false, true, true]);
+    const copies = await Promise.all(
+      ["idle", "new", "pulled", "running"].map((tag) => lazy(store, tag)),
+    );
+    assert.deepEqual(copies.map(Boolean), [false, true, true, true]);
   }));

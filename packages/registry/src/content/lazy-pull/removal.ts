@@ -11,7 +11,10 @@ import {
   stopAll,
   withSnapshot,
 } from "../../base/index.ts";
-import { deleteArtifact } from "../artifacts/deletion/artifact-removal.store.ts";
+import {
+  type ArtifactDeletion,
+  deleteArtifact,
+} from "../artifacts/deletion/artifact-removal.store.ts";
 import { hasAccessories } from "../artifacts/deletion/dependants.store.ts";
 import { hasTag } from "../manifests/artifact-visibility.ts";
 import { findCopy, findOrigin } from "../manifests/lazy-copies.ts";
@@ -62,7 +65,7 @@ export async function removeCopy(
 /** A copy that a user has pushed or tagged is reported as in use. So is one with a signature or the like. */
 export function deleteCopy(
   store: Store,
-  copy: ManifestOf & Actor,
+  copy: ManifestOf & Actor & Pick<ArtifactDeletion, "spared">,
 ): ReturnType<typeof deleteArtifact> {
   return deleteArtifact(store, {
     ...copy,

@@ -1,5 +1,5 @@
 // Finds the eStargz copies that a full disk may take. A container reads its layers for as long as it runs,
-// without further pulls, so only the copy of an image that was never pulled is certainly unused.
+// without further pulls, so only the copy of an image that was never pulled, and that no node reports, is unused.
 
 import type { Env } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
@@ -10,6 +10,7 @@ import { garbageCollection } from "../gc/collect.job.ts";
 import { findCopy, listOriginals } from "../manifests/lazy-copies.ts";
 import { type ManifestOf, manifestLinks } from "../manifests/manifest-records.ts";
 import { readLastPulls } from "../pulls/pull-times.store.ts";
+import { findProtection } from "../running/protection.store.ts";
 import { deleteCopy, removeCopy } from "./removal.ts";
 
 /** An image that was pushed within this time is probably about to be deployed. */
@@ -29,7 +30,8 @@ export async function* listUnusedCopies(
       return null;
     const [pulledMs] = await readLastPulls(reader, repository, [{ ...record, ...original }]);
     const digest = pulledMs === 0 ? await findCopy(reader, original) : null;
-    return digest === null ? null : { repository, digest };
+    if (digest === null || (await findProtection(reader, original, "image")) !== null) return null;
+    return { repository, digest };
   }
 
   async function remove(original: ManifestOf): Promise<boolean> {
@@ -37,7 +39,8 @@ export async function* listUnusedCopies(
     const copy = await withSnapshot(store, (reader) => findUnusedCopy(reader, original));
     const by = { actor: garbageCollection, nowMs: env.clock.now() };
     // A copy that has to stay also keeps the record of its conversion.
-    if (copy === null || !(await deleteCopy(store, { ...copy, ...by })).ok) return false;
+    if (copy === null || !(await deleteCopy(store, { ...copy, ...by, spared: "image" })).ok)
+      return false;
     await removeCopy(store, { ...original, ...by });
     return true;
   }

@@ -95,6 +95,13 @@ async function applySome(
   return { count, resend, ...(await write(transaction, await Promise.all(planned), nowMs)) };
 }
 
+/** Removes the node with its images. A source that still has it is then asked for its whole list. */
+export async function removeNode(transaction: Transaction, id: NodeId): Promise<void> {
+  const { source, node } = id;
+  const report = { node, name: "", since: null, state: null, images: [] };
+  await write(transaction, [await plan(transaction, { source, node }, report, null)], 0);
+}
+
 const replacesAll = ({ since, state }: NodeReport): boolean => since === null || state === null;
 
 async function plan(

@@ -119,18 +119,23 @@ export async function hasSubject(reader: Reader, of: ManifestOf): Promise<boolea
 
 /** Returns the first such manifest, or null. */
 export async function findSubject(reader: Reader, of: ManifestOf): Promise<Digest | null> {
+  const subjects = await subjectsOf(reader, of);
+  const [subject = null] = await manifestLinks.existing(reader, subjects, (digest) => ({
+    repository: of.repository,
+    digest,
+  }));
+  return subject;
+}
+
+/** Returns all such digests, also those that the repository lacks. */
+export async function subjectsOf(reader: Reader, of: ManifestOf): Promise<Digest[]> {
   const { repository, digest } = of;
   const [outline, tags, former] = await Promise.all([
     manifestOutlines.readable.get(reader, digest),
     listTagsOf(reader, repository, { digest, limit: formerSubjectsMax }),
     formerSubjectsOf(reader, of),
   ]);
-  const subjects = [outline?.subject ?? null, ...tags.map(subjectOfTag), ...former].filter(
+  return [outline?.subject ?? null, ...tags.map(subjectOfTag), ...former].filter(
     (each): each is Digest => each !== null && each !== digest,
   );
-  const [subject = null] = await manifestLinks.existing(reader, subjects, (each) => ({
-    repository,
-    digest: each,
-  }));
-  return subject;
 }

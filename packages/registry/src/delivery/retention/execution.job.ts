@@ -13,7 +13,7 @@ import {
   readMinimums,
   withSnapshot,
 } from "../../base/index.ts";
-import { listRepositoryNames } from "../../content/index.ts";
+import { awaitInventory, listRepositoryNames } from "../../content/index.ts";
 import { isEmptied, rulesFor } from "./evaluation.core.ts";
 import { deleteHistory, History } from "./history.ts";
 import { PackedManifests } from "./packed-manifests.core.ts";
@@ -58,6 +58,7 @@ export async function runExecution(
   signal: AbortSignal,
 ): Promise<void> {
   const { store } = given;
+  await awaitInventory({ env, log }, store, signal);
   const policy = await prepare(given, id);
   let counts = noCounts;
   let tasks = 0;
@@ -190,6 +191,7 @@ async function runTask(
     async decided(items, verdict, isWhole) {
       for (const item of items) log.add(item, verdict);
       if (verdict === "RESTORED") counts.spared = (counts.spared ?? 0) + items.length;
+      if (verdict === "RUNNING") counts.running = (counts.running ?? 0) + items.length;
       if (verdict === "ERR") errors += 1;
       if (verdict !== "DEL" || items[0] === undefined) return;
       const lost = items.flatMap((item) => item.tags);
@@ -250,6 +252,7 @@ function sum(a: Counts, b: Counts): Counts {
     deletedTags: a.deletedTags + b.deletedTags,
     freedBytes: a.freedBytes + b.freedBytes,
     spared: (a.spared ?? 0) + (b.spared ?? 0),
+    running: (a.running ?? 0) + (b.running ?? 0),
     emptied: (a.emptied ?? 0) + (b.emptied ?? 0),
     trashBytes: (a.trashBytes ?? 0) + (b.trashBytes ?? 0),
   };

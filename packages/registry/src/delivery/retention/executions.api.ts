@@ -189,6 +189,7 @@ function apiResult(counts: Counts, { startMs, endMs }: Task | Execution) {
     deleted_tags: counts.deletedTags,
     freed_bytes: counts.freedBytes + (counts.trashBytes ?? 0),
     ...(counts.spared ? { spared: counts.spared } : {}),
+    ...(counts.running ? { running: counts.running } : {}),
     ...(counts.emptied ? { emptied: counts.emptied } : {}),
     ...(counts.trashBytes ? { trash_bytes: counts.trashBytes } : {}),
   };

@@ -16,6 +16,7 @@ import {
   atLatest,
   type CandidatePage,
   listCandidates,
+  listRunningIn,
   type RepositoryParams,
   repositoryParams,
   repositoryPath,
@@ -37,7 +38,10 @@ const pullsAgeMsMax = 1_000;
 
 const query = {
   type: "object",
-  properties: { asked: { type: "string", pattern: "^[0-9a-f,]*$", maxLength: 17 * askedSitesMax } },
+  properties: {
+    asked: { type: "string", pattern: "^[0-9a-f,]*$", maxLength: 17 * askedSitesMax },
+    only_running: { type: "boolean" },
+  },
 } as const;
 
 export const pullTimesRoutes = [
@@ -62,8 +66,12 @@ async function listPullTimes(
   if (!found.ok) return found.error;
   const { name } = found.value.repository;
   const asked = (request.query.asked ?? "").split(",").filter(Boolean);
-  const replicas = await createReplicaPulls(env, { store, connect })(name, asked);
+  const onlyRunning = request.query.only_running === true;
+  const replicas = await createReplicaPulls(env, { store, connect })(name, { asked, onlyRunning });
   if (replicas === null) return reply(200, { pulls: [], complete: true, asked });
+  const running = [...replicas.running.union(await listRunningIn(store, name))].slice(0, pullsMax);
+  if (onlyRunning)
+    return reply(200, { pulls: [], running, complete: false, asked: [...replicas.asked] });
 
   await flushPulls(env.clock.monotonic() - pullsAgeMsMax);
   const ages = new Ages(env.clock);
@@ -84,6 +92,7 @@ async function listPullTimes(
     pulls: [...agesMs]
       .slice(0, pullsMax)
       .map(([digest, ms]) => ({ digest, age_ms: Math.max(Math.floor(ms), 0) })),
+    running,
     // A replicated deletion does not name its rule, so it would reach the replicas without pull times.
     complete: replicas.isComplete && replicas.uncounted.length === 0 && agesMs.size <= pullsMax,
     asked: [...replicas.asked],

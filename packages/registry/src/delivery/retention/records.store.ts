@@ -44,6 +44,8 @@ export interface Counts {
   readonly trashBytes?: number;
   /** The part of `retained` that stays only because it was restored recently. */
   readonly spared?: number;
+  /** The part that stays only because it runs. */
+  readonly running?: number;
   /** The repositories that are left empty (`isEmptied`). */
   readonly emptied?: number;
 }

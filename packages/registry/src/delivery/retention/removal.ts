@@ -21,6 +21,7 @@ import {
   deleteArtifact,
   deleteTagUnless,
   findOrigin,
+  findProtection,
   hasChanged,
   hasParent,
   type ImmutableTags,
@@ -32,6 +33,7 @@ import {
   manifestLinks,
   manifestName,
   type OpenLocalRepository,
+  type Protection,
   type PullLoss,
   planDeletion,
   readLastPulls,
@@ -110,6 +112,9 @@ async function verdictOf(removal: Removal, code: string): Promise<Verdict> {
   if (code === "tag-immutable") return "IMMUTABLE";
   return code === "contended" || code === "undetermined" ? "ERR" : "CHANGED";
 }
+
+export const verdictFor = ({ type }: Protection): Verdict =>
+  type === "running" ? "RUNNING" : "UNCERTAIN";
 
 /** Returns the verdicts. One is `DEL` if nothing prevents the deletion, which a dry run then records. */
 export async function planRemovals(
@@ -198,6 +203,7 @@ export async function removeArtifact(removal: Removal, candidate: Candidate): Pr
   // Garbage collection finishes a deletion that failed after the artifact itself was removed.
   if (deleted.ok || isDeleted) return "DEL";
   const { error } = deleted;
+  if (error.code === "manifest-in-use" && error.protection) return verdictFor(error.protection);
   if (error.code === "manifest-in-use" && error.index !== null) return "REFERENCED";
   return verdictOf(removal, error.code);
 }
@@ -247,9 +253,11 @@ export async function removeTag(removal: Removal, item: Item): Promise<Verdict> 
     return lastPullMs > pulledMs;
   };
   let isKept = false;
+  let protection: Protection | null = null;
   const deletion = { repository, tag, digest, actor, cause: removal.cause, nowMs: env.clock.now() };
   const deleted = await deleteTagUnless(store, deletion, async (transaction) => {
-    isKept = await mustKeep(transaction);
+    protection = await findProtection(transaction, { repository, digest });
+    isKept = protection !== null || (await mustKeep(transaction));
     if (!isKept)
       await spareCopies(transaction, removal.sparingPolicies(item), {
         repository,
@@ -258,5 +266,6 @@ export async function removeTag(removal: Removal, item: Item): Promise<Verdict> 
     return isKept;
   });
   if (deleted.ok && !isKept) return "DEL";
+  if (protection !== null) return verdictFor(protection);
   return verdictOf(removal, deleted.ok ? "kept" : deleted.error.code);
 }

@@ -1,5 +1,5 @@
-// Collects the pulls at the replicas that a deletion here would reach. An image that is pulled only there
-// is in use all the same.
+// Collects the pulls and the running images at the replicas that a deletion here would reach. An image that
+// is pulled or runs only there is in use all the same.
 //
 // A Sampan replica includes its own replicas (pull-times.api.ts). Requests and responses list the sites
 // that have been asked, so that sites which replicate to each other are each read once.
@@ -22,6 +22,8 @@ import {
 export interface ReplicaPulls {
   /** The last pull of each digest at any replica, on this registry's clock. */
   readonly pulledMs: Map<string, number>;
+  /** The digests that run from any replica. One that is not asked refuses their deletion itself. */
+  readonly running: Set<string>;
   /** False if a replica that keeps pull times, or may keep them, did not tell them all. */
   isComplete: boolean;
   /** The policies whose replicas keep no pull times. */
@@ -30,10 +32,16 @@ export interface ReplicaPulls {
   asked: readonly string[];
 }
 
+export interface Inquiry {
+  readonly asked?: readonly string[];
+  /** Leaves out the pulls, which cost far more to list. */
+  readonly onlyRunning?: boolean;
+}
+
 /** Returns null if `asked` has this site. */
 export type ReadReplicaPulls = (
   repository: RepositoryName,
-  asked?: readonly string[],
+  inquiry?: Inquiry,
 ) => Promise<ReplicaPulls | null>;
 
 /** A replica that does not answer is not asked about further repositories for this long. */
@@ -58,14 +66,14 @@ export function createReplicaPulls(
   async function ask(
     { registryId }: Policy,
     name: RepositoryName,
-    asked: readonly string[],
+    { asked, onlyRunning }: Required<Inquiry>,
   ): Promise<ApiPullTimes | string | null> {
     if (asked.length > askedSitesMax) return `more than ${askedSitesMax} sites relay deletions`;
     if (env.clock.monotonic() < (downUntilMs.get(registryId) ?? 0)) return "it is unavailable";
     const remote = await connect(registryId);
     if (!remote.ok) return remote.error.message;
     try {
-      const answer = await remote.value.readPullTimes({ name, asked, signal });
+      const answer = await remote.value.readPullTimes({ name, asked, onlyRunning, signal });
       errorsInRow.delete(registryId);
       if (answer.ok) return answer.value;
       return `it returned ${answer.error.status}; check that its login may push and list artifacts`;
@@ -84,9 +92,22 @@ export function createReplicaPulls(
     }
   }
 
-  async function add(found: ReplicaPulls, policy: Policy, name: RepositoryName): Promise<void> {
+  async function add(
+    found: ReplicaPulls,
+    policy: Policy,
+    name: RepositoryName,
+    onlyRunning: boolean,
+  ): Promise<void> {
     const replica = `the replica of the replication policy "${policy.name}"`;
-    const answer = await ask(policy, name, found.asked);
+    const answer = await ask(policy, name, { asked: found.asked, onlyRunning });
+    if (onlyRunning && typeof answer === "string") {
+      found.warnings.push(
+        `Cannot ask ${replica} which images run from it: ${answer}. ` +
+          "They may be deleted here, but a Sampan replica keeps its own copies.",
+      );
+      return;
+    }
+    if (onlyRunning && answer === null) return;
     if (answer === null) {
       found.uncounted.push(policy);
       found.warnings.push(
@@ -95,7 +116,7 @@ export function createReplicaPulls(
       );
       return;
     }
-    if (typeof answer === "string" || !answer.complete) {
+    if (typeof answer === "string" || (!answer.complete && !onlyRunning)) {
       const cause =
         typeof answer === "string"
           ? answer
@@ -109,20 +130,23 @@ export function createReplicaPulls(
     }
     found.asked = [...new Set([...found.asked, ...answer.asked])];
     const nowMs = env.clock.now();
-    const digests = answer.pulls.map(({ digest }) => digest);
+    const { running = [] } = answer;
+    const digests = [...answer.pulls.map(({ digest }) => digest), ...running];
     const origins = await findReducedFrom(store, { policy, destination: name }, digests);
+    for (const digest of running) found.running.add(digest).add(origins.get(digest) ?? digest);
     for (const { digest, age_ms: ageMs } of answer.pulls) {
       for (const each of [digest, origins.get(digest) ?? digest])
         found.pulledMs.set(each, Math.max(found.pulledMs.get(each) ?? 0, nowMs - ageMs));
     }
   }
 
-  return async (repository, asked = []) => {
+  return async (repository, { asked = [], onlyRunning = false } = {}) => {
     const policies = (await withSnapshot(store, listDeletingPolicies)).filter(({ filters }) =>
       compileFilters(filters).repository(repository),
     );
     const found: ReplicaPulls = {
       pulledMs: new Map(),
+      running: new Set(),
       isComplete: true,
       uncounted: [],
       warnings: [],
@@ -136,7 +160,7 @@ export function createReplicaPulls(
     found.asked = [...asked, site];
     for (const policy of policies) {
       const name = destinationOf(policy, repository);
-      if (name.ok) await add(found, policy, name.value);
+      if (name.ok) await add(found, policy, name.value, onlyRunning);
     }
     return found;
   };

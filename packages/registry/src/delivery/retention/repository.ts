@@ -20,6 +20,7 @@ import {
   removeArtifact,
   removeTag,
 } from "./removal.ts";
+import { type FindRunning, runningFinder } from "./running-images.ts";
 import type { Verdict } from "./task-log.core.ts";
 
 export interface Run extends RetentionDeps, RunParameters, Evaluator {
@@ -53,7 +54,8 @@ export async function applyRules(
     if (pullsCount) await run.flushPulls();
     const part = await evaluatePart(run, { repository, rules, replicas }, after);
     const { immutable, related, loss, evaluated } = part;
-    const { wholly, partly, isUncertain, dueMs } = await sortOut(run, part, progress);
+    const findRunning = runningFinder(run, { repository, known: replicas }, progress.warn);
+    const { wholly, partly, isUncertain, dueMs } = await sortOut(run, part, progress, findRunning);
     const warning =
       loss && isUncertain ? lossWarning([...rules, ...minimums], loss, part.nowMs) : null;
     if (warning !== null) progress.warn(warning);
@@ -90,7 +92,7 @@ function itemsIn([candidate, items]: Unretained): Item[] {
 }
 
 /** Reports the items that stay. Returns the artifacts that lose all their items, and those that lose some. */
-async function sortOut(run: Run, part: Part, progress: Progress) {
+async function sortOut(run: Run, part: Part, progress: Progress, findRunning: FindRunning) {
   const wholly = new PackedPages<Unretained>();
   const partly = new PackedPages<Unretained>();
   let isUncertain = false;
@@ -99,10 +101,14 @@ async function sortOut(run: Run, part: Part, progress: Progress) {
     progress.evaluated(items);
     const retained = new Set<Candidate>();
     const unretained = new Map<Candidate, Omit<Item, "candidate">[]>();
+    const due = items.filter((item) => !kept.has(item)).map(({ candidate }) => candidate.digest);
+    const running = await findRunning([...new Set(due)]);
     for (const item of items) {
       const { candidate, ...rest } = item;
-      const verdict = kept.get(item) ?? protection(run, item, part);
-      if (verdict === "UNCERTAIN") isUncertain = true;
+      const runs = kept.has(item) ? undefined : running.get(candidate.digest);
+      if (runs) item.reason = runs.reason;
+      const verdict = kept.get(item) ?? runs?.verdict ?? protection(run, item, part);
+      if (kept.get(item) === "UNCERTAIN") isUncertain = true;
       if (verdict === "RESTORED") dueMs = Math.min(dueMs, candidate.sparedUntilMs ?? 0);
       if (verdict !== null) {
         retained.add(candidate);

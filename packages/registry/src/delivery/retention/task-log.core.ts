@@ -14,7 +14,9 @@ export type Verdict =
   | "RECENT"
   /** It was recently restored. */
   | "RESTORED"
-  /** Its last pull may have been lost. */
+  /** A node runs it, here or from a replica. */
+  | "RUNNING"
+  /** Its last pull may have been lost, or the nodes have yet to report. */
   | "UNCERTAIN"
   /** It was pushed, tagged, labelled or pulled during the run. */
   | "CHANGED";

@@ -17,6 +17,7 @@ import {
   deleteRepository,
   deleteTagUnless,
   findImmutable,
+  findProtections,
   findRepository,
   findSubject,
   hasTrash,
@@ -160,7 +161,18 @@ async function judgeAll(
   }
   const immutable = await readImmutableTags(reader, repository);
   if (tags.some((tag) => immutable.has(tag))) return { state: "immutable" };
+  // An artifact counts as running if one of its children does, so the first digest is enough.
+  if (await isProtected(reader, repository, digests.slice(0, 1))) return { state: "running" };
   return { state: (await hasTrash(reader, repository)) ? "deleted" : "no-bin" };
+}
+
+async function isProtected(
+  reader: Reader,
+  repository: RepositoryName,
+  digests: readonly Digest[],
+): Promise<boolean> {
+  const manifests = digests.map((digest) => ({ repository, digest }));
+  return (await findProtections(reader, manifests, "image")).some((each) => each !== null);
 }
 
 const isLocalTag = (value: Uint8Array | null) =>
@@ -175,6 +187,7 @@ async function judgeRepository(
     const digests: Digest[] = manifests.map(({ digest }) => digest);
     if (after === null && digests.length === 0) return { state: "absent" };
     if (!(await areCopies(reader, repository, digests))) return { state: "local" };
+    if (await isProtected(reader, repository, digests)) return { state: "running" };
     after = digests[pageSize - 1] ?? null;
     if (after === null) break;
   }

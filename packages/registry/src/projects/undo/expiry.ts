@@ -1,4 +1,5 @@
 // Removes the entries and the deleted projects whose period is over. Any number of processes may do so.
+// An entry with a running image stays until that has stopped.
 
 import { type Env, skewMsMax } from "@sampan/env";
 import type { Entry, Key, Reader, Store } from "@sampan/kv/txn";
@@ -13,6 +14,8 @@ import {
 import {
   entryIn,
   idPrefixAt,
+  isCatchingUp,
+  isEntryProtected,
   isInOrder,
   keptMsOf,
   listedEntries,
@@ -53,12 +56,14 @@ export async function expireTrash(
     // The time in the bin counts as the grace period of garbage collection.
     const result = await removeEntry(store, entry, {
       nowMs,
+      ...(period !== null && { isKept: isEntryProtected }),
       isUrgent: (await readAge(env.clock, store, [deletedMs])) >= graceMs,
     });
     if (result.ok && result.value) removed += 1;
     return null;
   }
 
+  if (await withSnapshot(store, isCatchingUp)) return 0;
   const range = { ...listedEntries.range() };
   while (!signal.aborted && !(await isReadOnly(store))) {
     const [row] = await withSnapshot(store, (reader) => reader.scan(range, { limit: 1 }));

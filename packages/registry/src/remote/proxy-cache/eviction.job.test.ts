@@ -14,6 +14,7 @@ import { runRound } from "../../base/meta/loop-runner.ts";
 import { withSnapshot } from "../../base/meta/snapshot.ts";
 import { changeConfiguration } from "../../base/settings/system/configuration.store.ts";
 import { jsonOf } from "../../content/distribution/testing/http-client.ts";
+import { runOn } from "../../content/running/testing/nodes.ts";
 import { listTombstones } from "../../content/tags/tag-versions.ts";
 import { createConnect } from "../registries/connection.ts";
 import { compileFilters } from "../replication/policies/filters.core.ts";
@@ -70,6 +71,18 @@ test("the least recently pulled images are evicted, and fetched again on demand"
   skip(minuteMs);
   assert.deepEqual(await evict(), ["a", "d"]);
   await pull("b", b);
+});
+
+test("a running image is not evicted, even if it alone exceeds the limit", async (context) => {
+  const world = await openCache(context, 25_000);
+  const running = [await world.cache("a"), await world.cache("big", imageOf("big", 30_000))];
+  for (const tag of ["b", "c"]) await world.cache(tag);
+  await runOn(
+    world,
+    "n",
+    running.map(({ manifest }) => manifest),
+  );
+  assert.deepEqual(await world.evict(), ["a", "big", "c"]);
 });
 
 test("an image larger than the limit is evicted first, and never pushes out the others", async (context) => {

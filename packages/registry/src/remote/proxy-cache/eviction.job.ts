@@ -1,6 +1,6 @@
 // Keeps each proxy cache project within its size limit by deleting the least recently pulled artifacts.
 // An artifact that alone exceeds the limit goes first, and no other is evicted to make room for it.
-// A nearly full disk also takes artifacts, but only those that the upstream still has.
+// A nearly full disk also takes artifacts, but only those that the upstream still has. Running images stay.
 //
 // Every registry process runs this loop. They choose the same artifacts in the same order, and each
 // deletion checks again in its transaction, so they need no lease.
@@ -29,6 +29,7 @@ import {
   countUsage,
   deleteArtifact,
   deletionBytes,
+  findProtections,
   hasChanged,
   listCandidates,
   listRepositoryNames,
@@ -124,7 +125,10 @@ export function createEviction(env: Env, { store, flushPulls }: EvictionDeps): E
         return hasChanged(transaction, root, { before: candidate, pullsCount: true });
       },
     });
-    if (!deleted.ok) return deleted.error.code === "tag-immutable" ? 0 : null;
+    if (!deleted.ok) {
+      const { error } = deleted;
+      return error.code === "tag-immutable" || "protection" in error ? 0 : null;
+    }
     evictions.add(1, { project: project.name });
     return bytes;
   }
@@ -246,7 +250,9 @@ async function listVictims(
         findOversized(reader, all, sizeLimitOf(project)),
       );
       oversized.push(...large.slice(0, victimsMax - oversized.length));
-      victims.push(...all.filter((each) => each.usedMs < beforeMs && !large.includes(each)));
+      const idle = all.filter((each) => each.usedMs < beforeMs && !large.includes(each));
+      const protections = await withSnapshot(store, (reader) => findProtections(reader, idle));
+      victims.push(...idle.filter((_, at) => protections[at] === null));
       if (victims.length > 2 * victimsMax) victims = oldest();
       after = page.next;
     } while (after !== null);

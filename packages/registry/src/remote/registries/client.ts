@@ -213,7 +213,7 @@ export function openClient(env: Env, target: RemoteTarget, options: ClientOption
     async readPullTimes(request) {
       if (type !== "harbor" && type !== "docker-registry") return ok(null);
       const answer = await readPullTimes(env, deps, request);
-      if (!answer.ok || answer.value !== null) return answer;
+      if (!answer.ok || answer.value !== null || request.onlyRunning) return answer;
       // A proxy may answer in place of a registry that is down, which then only seems to lack the API.
       if (type === "harbor") return refusal(404, `${origin.host} does not serve Harbor's API`);
       const tags = await repository(request.name).listTags(

@@ -13,6 +13,7 @@ const reasons = {
   local: `${stays} it was also pushed, tagged or signed in Sampan`,
   immutable: `${stays} a tag is immutable; remove the rule and import again`,
   "no-bin": `${stays} the recycle bin is off; set trash_retention and import again, or delete it`,
+  running: `${stays} a node runs it; import again when it has stopped`,
   shared: `${stays} another Harbor was imported into this project too`,
 };
 
@@ -130,7 +131,7 @@ export async function followDeletedRepositories(
     await run.attempt(subject, async () => {
       if (!(await isDeleted(harbor.api, repositoryPath(name)))) return;
       const verdict = await request(run, { repository: name });
-      if (verdict.state === "local" || verdict.state === "immutable")
+      if (["local", "immutable", "running"].includes(verdict.state))
         await followDeletedReferences(run, name as RepositoryName, new Set());
       else record(run, name, subject, verdict);
     });

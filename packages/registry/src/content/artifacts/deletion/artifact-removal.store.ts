@@ -6,6 +6,8 @@
 //   (dependants.store.ts).
 // - If any of that would remove an immutable tag, nothing is deleted.
 //
+// A deletion whose cause is automatic also leaves running images (running/protection.store.ts).
+//
 // There may be more dependants than one transaction can hold. The artifact goes first, together
 // with a record of the remaining work (pending-deletions.store.ts), and each dependant follows in a
 // transaction that checks again that it is not needed. So everything that remains is always
@@ -41,6 +43,13 @@ import { deleteManifestUnless, deleteTagUnless } from "../../manifests/manifest-
 import { lastPushMs } from "../../manifests/repeated-pushes.ts";
 import { type Salvaged, salvageManifest } from "../../manifests/salvage.ts";
 import {
+  findProtection,
+  type Protection,
+  type Spared,
+  sparedBy,
+} from "../../running/protection.store.ts";
+import { runningDigestsOf } from "../../running/running.store.ts";
+import {
   accessoryTagsOf,
   forgetFormerAccessory,
   recordFormerAccessory,
@@ -74,6 +83,8 @@ export interface ArtifactDeletion extends ManifestOf, DeletionOrigin {
   /** Set by retention, and asked in the deleting transaction. A kept artifact is reported as in use. */
   readonly isKept?: (transaction: Transaction) => Promise<boolean>;
   readonly isChildKept?: IsChildKept;
+  /** Set by an automatic deletion that has no cause of its own. */
+  readonly spared?: Spared | undefined;
   /** Called for the artifact and for each dependant once it is deleted. */
   readonly onDeleted?: (manifest: ManifestOf) => void;
   /** Set by a job that deletes many artifacts. It collects the work, to pass it to `markNow` in batches. */
@@ -91,6 +102,8 @@ export interface ManifestInUse {
   readonly code: "manifest-in-use";
   /** One of the indexes that list it, or null if none does any more. */
   readonly index: Digest | null;
+  /** Set if it stays because it runs, or may run. */
+  readonly protection?: Protection;
 }
 
 export function manifestInUseMessage({ index }: ManifestInUse): string {
@@ -133,7 +146,11 @@ export async function deleteArtifact(
     isResumed: false,
     queue: [],
   };
+  const spared = what.spared ?? sparedBy(what.cause);
+  let protection: Protection | null = null;
   const deleted = await deleteOne(run, { ...root, salvaged }, async (reader) => {
+    protection = spared && (await findProtection(reader, root, spared));
+    if (protection !== null) return true;
     if (keepSinceMs !== null) return isManifestNeeded(reader, root, { sinceMs: keepSinceMs, gone });
     if ((await isChild(reader, root)) || (await isKept?.(reader))) return true;
     // Retention or replication must not take its copy from an original, even if a user has pushed it too.
@@ -145,6 +162,7 @@ export async function deleteArtifact(
   });
   if (!deleted.ok) return deleted;
   if (deleted.value) return drain(run);
+  if (protection !== null) return err({ code: "manifest-in-use", index: null, protection });
   const [index = null] = await snapshotPerRead(store)((reader) => listParents(reader, root, 1));
   return err({ code: "manifest-in-use", index });
 }
@@ -301,6 +319,9 @@ async function deleteDependant(
     if (relation !== "child" && (await isBack(transaction, subject))) return true;
     if (relation !== "copy" && (await isPushedSince(transaction, run, dependant))) return true;
     if (relation === "child" && (await run.isChildKept?.(transaction, dependant))) return true;
+    // A referrer may be an image of its own, and a child may have started since its index was deleted.
+    if (sparedBy(run.origin.cause) && (await runningDigestsOf(transaction, dependant)).length > 0)
+      return true;
     const { keepSinceMs } = run;
     return isDependantNeeded(transaction, dependant, { removed: nothingRemoved, keepSinceMs });
   });

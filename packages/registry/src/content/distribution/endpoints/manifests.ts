@@ -3,7 +3,7 @@
 // digest. Hot path.
 
 import type { Result } from "@sampan/env";
-import { trustedTime } from "@sampan/env";
+import { err, trustedTime } from "@sampan/env";
 import type { Snapshot } from "@sampan/kv/txn";
 import {
   cacheHeader,
@@ -33,8 +33,9 @@ import {
 } from "../../artifacts/deletion/artifact-removal.store.ts";
 import { type CheckedStat, statUndamagedManifest } from "../../damage/damage.store.ts";
 import { whyNoCopy, whyNotDeletable } from "../../lazy-pull/explanations.ts";
+import { tagRecords } from "../../manifests/manifest-records.ts";
 import {
-  deleteTag,
+  deleteTagUnless,
   type TagDeletion,
   type TagDeletionFailure,
 } from "../../manifests/manifest-removal.ts";
@@ -42,6 +43,11 @@ import { type FoundManifest, findManifest, type ManifestStat } from "../../manif
 import { renewUntagged } from "../../manifests/repeated-pushes.ts";
 import type { PulledBy } from "../../pulls/pulls.job.ts";
 import { findRepository } from "../../repositories/repositories.ts";
+import {
+  explainProtection,
+  findProtection,
+  type Protection,
+} from "../../running/protection.store.ts";
 import { findByLazyTag } from "../../tags/lazy-tags.ts";
 import { mayPush } from "../authorization.ts";
 import type { DistributionContext } from "../context.ts";
@@ -319,6 +325,7 @@ export async function deleteManifest(context: DistributionContext, call: Call): 
     case "tag-superseded":
       return failureReply("tag-superseded");
     case "manifest-in-use":
+      if (removed.error.protection) return protectedReply(removed.error.protection);
       if (tagVersion !== undefined) {
         return failureReply("tag-superseded", {
           message: "a tag or an index in this registry references the manifest",
@@ -332,6 +339,13 @@ export async function deleteManifest(context: DistributionContext, call: Call): 
     case "undetermined":
       return tryAgainReply("the manifest is being modified concurrently; try again");
   }
+}
+
+/** Every release of a source takes `tag-superseded` as final, and retries the other reply. */
+function protectedReply(protection: Protection): Reply {
+  const message = `the image is kept, because ${explainProtection(protection)}`;
+  if (protection.type === "unknown") return tryAgainReply(message);
+  return failureReply("tag-superseded", { message, detail: { running: true } });
 }
 
 /** The name of a copy cannot be deleted alone, and the copy may have other names. */
@@ -350,7 +364,7 @@ async function refuseLazyTag(
 
 type Removal = Result<null, ArtifactDeletionFailure | TagDeletionFailure | CommitFailure>;
 
-function remove(
+async function remove(
   context: DistributionContext,
   call: Call,
   reference: Reference,
@@ -360,8 +374,19 @@ function remove(
   const cause = carriedCauseOf(context, call);
   const by = { repository, actor: actorOf(call.identity), cause, nowMs: context.env.clock.now() };
   const store = recordingStore(context.store, { source: sourceOf(call) });
-  if (reference.type === "tag")
-    return deleteTag(store, { ...by, tag: reference.tag, tagVersion, seen });
+  if (reference.type === "tag") {
+    const { tag } = reference;
+    let protection: Protection | null = null;
+    const deleted = await deleteTagUnless(store, { ...by, tag, tagVersion, seen }, async (at) => {
+      // A replicated deletion leaves the tag, which a container may need for its next start.
+      const record =
+        tagVersion === undefined ? null : await tagRecords.get(at, { repository, tag });
+      protection = record && (await findProtection(at, { repository, ...record }, "image"));
+      return protection !== null;
+    });
+    if (!deleted.ok || protection === null) return deleted;
+    return err({ code: "manifest-in-use", index: null, protection });
+  }
   return deleteArtifact(store, {
     ...by,
     digest: reference.digest,

@@ -28,6 +28,7 @@ import {
   type ApiTrashFilter,
   arrayOf,
   changeCauseOf,
+  inUseSchema,
   isoTime,
   type Project,
   pathParams,
@@ -39,6 +40,7 @@ import {
 } from "../../../base/index.ts";
 import { findLabels } from "../../labels/labels.store.ts";
 import { manifestLinks } from "../../manifests/manifest-records.ts";
+import { inUseReply, runningInTrash } from "../../running/in-use.api.ts";
 import { keptMsOf, periodStartMs, readMinAgeMs, readTrashPeriod } from "../period/period.store.ts";
 import { purgeAccess, purgeReply } from "./permanent.api.ts";
 import { entriesToPurge } from "./purge.store.ts";
@@ -101,6 +103,20 @@ export const entryRoutes = [
           (await apiEntries(context, reader, projectIn(request), [entry.value]))[0] ?? null,
         );
       }),
+  }),
+  route({
+    operation: "sampanGetTrashInUse",
+    method: "GET",
+    path: `${trashPath}/in-use`,
+    access: readAccess,
+    schema: { params: projectParams, query: purgeQuery, reply: inUseSchema },
+    async handle(context, request) {
+      const project = reachedIn(request);
+      const filter = await read(context, (reader) => filterOf(reader, project, request.query));
+      if (!filter.ok) return filter.error;
+      const running = filter.value ? runningInTrash(context.store, filter.value, project.name) : [];
+      return inUseReply(context, request, running);
+    },
   }),
   route({
     operation: "sampanPurgeTrashEntry",

@@ -38,11 +38,13 @@ export interface EntryRemoval {
   readonly isUrgent?: boolean;
   /** Leaves an entry that is listed. */
   readonly onlyUnlisted?: boolean;
+  /** Set by an automatic removal, and asked in the transaction that would unlist the entry. */
+  readonly isKept?: (transaction: Transaction, entry: TrashEntry) => Promise<boolean>;
   /** Runs in the transaction that unlists the entry, for example to add an event. */
   readonly onUnlist?: (transaction: Transaction, entry: TrashEntry) => void;
 }
 
-/** Returns false if the entry was not listed. */
+/** Returns false if the entry was not listed, or is kept. */
 export async function removeEntry(
   store: Store,
   of: EntryOf,
@@ -56,7 +58,8 @@ export async function removeEntry(
       const entry = listed ?? unlisted?.entry;
       if (entry === undefined) return ok(true);
       if (listed !== null) {
-        wasListed = true;
+        wasListed = !(await how.isKept?.(transaction, entry));
+        if (!wasListed) return ok(true);
         unlistEntry(transaction, entry);
         how.onUnlist?.(transaction, entry);
         await removeUnusedDescription(transaction, entry);

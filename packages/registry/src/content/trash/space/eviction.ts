@@ -1,5 +1,5 @@
 // Frees disk space. Garbage goes first, then what can be fetched or made again, and last the oldest entries
-// of the recycle bins. Those go only if they have the minimum age, and only if that reaches a goal.
+// of the recycle bins. Those go only if they have the minimum age and no running image, and only if that reaches a goal.
 
 import type { Env } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
@@ -17,6 +17,7 @@ import { listHolds } from "../../gc/backup-holds.ts";
 import { garbageCollection } from "../../gc/collect.job.ts";
 import { listWaitingGarbage } from "../../gc/waiting-garbage.ts";
 import { readWork } from "../../gc/work-queue.ts";
+import { isEntryProtected } from "../../running/in-use.store.ts";
 import type { EntryOf } from "../entries/keys.store.ts";
 import { auditPurge } from "../entries/purge.store.ts";
 import { repositoryOf } from "../entries/records.store.ts";
@@ -110,9 +111,14 @@ export function createEviction(env: Env, deps: SpaceDeps, signal: AbortSignal): 
   async function purge(entry: EntryOf): Promise<boolean> {
     const project = await read((reader) => findProjectById(reader, entry.projectId));
     const by = { actor: garbageCollection, nowMs: clock.now() };
+    let isKept = false;
     const removed = await removeEntry(store, entry, {
       nowMs: by.nowMs,
       isUrgent: true,
+      async isKept(transaction, listed) {
+        isKept = await isEntryProtected(transaction, listed);
+        return isKept;
+      },
       onUnlist(transaction, listed) {
         lastEvictedEntry.put(transaction, null, entry.id);
         if (project === null) return;
@@ -121,7 +127,7 @@ export function createEviction(env: Env, deps: SpaceDeps, signal: AbortSignal): 
       },
     });
     if (removed.ok && removed.value) evictions.add(1);
-    return removed.ok;
+    return removed.ok && !isKept;
   }
 
   async function* reclaimables(): AsyncGenerator<Reclaimable> {

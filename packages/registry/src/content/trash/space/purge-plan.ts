@@ -6,6 +6,8 @@ import type { Digest } from "@sampan/oci/model";
 import { isUnreadable, withSnapshot } from "../../../base/index.ts";
 import { readBlobUses } from "../../blobs/blob-uses.ts";
 import { locateBlobs } from "../../manifests/batch-lookups.ts";
+import { runningMembers } from "../../running/in-use.store.ts";
+import { isCatchingUp } from "../../running/listening.store.ts";
 import { type EntryOf, idPrefixAt } from "../entries/keys.store.ts";
 import { findEntry, membersOf } from "../entries/records.store.ts";
 import { isInOrder, readEntryAge } from "../period/entry-age.ts";
@@ -33,6 +35,9 @@ export async function planPurge(
   const plan = { steps: [] as PurgeStep[], bytes: 0 };
   const isYoung = async ({ id }: EntryOf) =>
     (await readEntryAge(env.clock, store, period, id)) < minAgeMs;
+  if (await withSnapshot(store, isCatchingUp)) return plan;
+  /** The IDs of the entries with a running image. A step names only entries that were read before. */
+  const running = new Set<string>();
   let planned = 0;
   let hasSkipped = false;
   for (let after: EntryOf | null = null; ; await env.clock.sleep(0)) {
@@ -51,7 +56,12 @@ export async function planPurge(
       const steps = await withSnapshot(store, (reader) => stepsOf(reader, entry)).catch(
         skipUnreadable(env),
       );
+      if (steps === "running") {
+        running.add(entry.id);
+        continue;
+      }
       for (const step of steps ?? []) {
+        if (step.entries.some(({ id }) => running.has(id))) continue;
         if (hasSkipped && (await Promise.all(step.entries.map(isYoung))).includes(true)) continue;
         plan.steps.push(step);
         plan.bytes += step.bytes;
@@ -62,8 +72,10 @@ export async function planPurge(
 }
 
 /** A blob counts for the last entry that holds it, so a step names only entries up to this one. */
-async function stepsOf(reader: Reader, entry: EntryOf): Promise<PurgeStep[]> {
-  if ((await findEntry(reader, entry)) === null) return [];
+async function stepsOf(reader: Reader, entry: EntryOf): Promise<PurgeStep[] | "running"> {
+  const listed = await findEntry(reader, entry);
+  if (listed === null) return [];
+  if ((await runningMembers(reader, listed)).length > 0) return "running";
   const digests = new Set<Digest>();
   for await (const { blobs } of membersOf(reader, entry))
     for (const digest of blobs) digests.add(digest);

@@ -33,6 +33,7 @@ import { createCollector } from "../../gc/collect.job.ts";
 import { addWork } from "../../gc/work-queue.ts";
 import { condemnRepository } from "../../repositories/repository-deletion.store.ts";
 import { advanceDeletion } from "../../repositories/repository-removal.ts";
+import { runOn } from "../../running/testing/nodes.ts";
 import { createUpload, deleteUpload } from "../../uploads/uploads.ts";
 import { listedEntries } from "../entries/records.store.ts";
 import { listOldestEntries } from "../entries/search.store.ts";
@@ -298,6 +299,18 @@ check("the period of a restored entry counts from the restore", async (world) =>
   assert.equal(await world.expire(), 0);
   await world.env.clock.sleep(2_000);
   assert.equal(await world.expire(), 1);
+});
+
+check("an entry with a running image neither expires nor makes room", async (world) => {
+  for (const name of "abcdefghijkl") await world.discard(`library/${name}`);
+  await world.discard("library/same", testImage("library/a"));
+  await runOn(world, "n", [testImage("library/a")]);
+  await assert.rejects(world.upload(38), { code: "disk-full" });
+  await world.env.clock.sleep(60_000);
+  await world.expire();
+  assert.deepEqual(await world.listed(), ["a", "same"]);
+  await runOn(world, "n", []);
+  assert.equal(await world.expire(), 2);
 });
 
 check("an unreadable entry blocks neither eviction nor expiry", async (world) => {

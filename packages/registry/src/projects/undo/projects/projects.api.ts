@@ -25,6 +25,7 @@ import {
   deletedProjects,
   findDeletedProject,
   findProject,
+  inUseSchema,
   isoTime,
   parseProjectName,
   pathParams,
@@ -32,7 +33,7 @@ import {
   purgedSchema,
   restoredProjectSchema,
 } from "../../../base/index.ts";
-import { auditPurge, purgeEntries } from "../../../content/index.ts";
+import { auditPurge, inUseReply, purgeEntries, runningInTrash } from "../../../content/index.ts";
 import { denyRestoredName } from "../../../remote/index.ts";
 import { nameRule } from "../../lifecycle/projects.api.ts";
 import { apiJob } from "../plans/restores.api.ts";
@@ -69,6 +70,20 @@ export const deletedProjectRoutes = [
     audit: "project",
     schema: { params, body: projectRestoreSchema, reply: restoredProjectSchema },
     handle: restore,
+  }),
+  route({
+    operation: "sampanGetDeletedProjectInUse",
+    method: "GET",
+    path: `${all}/:id/in-use`,
+    access,
+    schema: { params, reply: inUseSchema },
+    async handle(context, request) {
+      const { id } = request.params;
+      const deleted = await read(context, (reader) => findDeletedProject(reader, id));
+      if (deleted === null) return notFound(id);
+      const running = runningInTrash(context.store, { projectId: id }, deleted.project.name);
+      return inUseReply(context, request, running);
+    },
   }),
   route({
     operation: "sampanPurgeProject",

@@ -19,6 +19,8 @@ export interface PullTimesRequest {
   readonly name: RepositoryName;
   /** The sites that have been asked already. */
   readonly asked: readonly string[];
+  /** Asks only for the running images, which Harbor does not know. */
+  readonly onlyRunning?: boolean;
   readonly signal: Signal;
 }
 
@@ -26,7 +28,7 @@ export interface PullTimesRequest {
 export async function readPullTimes(
   env: Env,
   deps: ProviderDeps,
-  { name, asked, signal }: PullTimesRequest,
+  { name, asked, onlyRunning = false, signal }: PullTimesRequest,
 ): Answer<ApiPullTimes | null> {
   const info = await openHarborApi(env, { ...deps, credentials: null })
     .call({ method: "GET", path: "/api/v2.0/systeminfo", signal })
@@ -39,10 +41,12 @@ export async function readPullTimes(
   if (!info.ok || fieldOf(info.value, "auth_mode") === undefined) return ok(null);
 
   const api = openHarborApi(env, deps);
-  const path = `${repositoryPath(name)}/pull-times?asked=${encodeURIComponent(asked.join(","))}`;
+  const query = `asked=${encodeURIComponent(asked.join(","))}${onlyRunning ? "&only_running=true" : ""}`;
+  const path = `${repositoryPath(name)}/pull-times?${query}`;
   const answer = await api.call({ method: "GET", path, signal });
   if (answer.ok) return ok(pullTimesIn(answer.value));
   if (answer.error.code !== "not-found") return answer;
+  if (onlyRunning) return ok(null);
 
   // Harbor has only its own pulls, in the artifact list.
   const nowMs = env.clock.now();
@@ -68,5 +72,6 @@ function pullTimesIn(json: unknown): ApiPullTimes {
     return { digest: textIn(fieldOf(pull, "digest")), age_ms: ageMs };
   });
   const asked = arrayIn(fieldOf(json, "asked")).map(textIn);
-  return { pulls, complete: fieldOf(json, "complete") === true, asked };
+  const running = arrayIn(fieldOf(json, "running") ?? []).map(textIn);
+  return { pulls, running, complete: fieldOf(json, "complete") === true, asked };
 }

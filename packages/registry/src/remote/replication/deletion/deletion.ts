@@ -5,6 +5,7 @@ import { isFuture, ok } from "@sampan/env";
 import type { Digest, Tag } from "@sampan/oci/model";
 import {
   isImageDenied,
+  isRunning,
   isSuperseded,
   type RemoteRepository,
   referrersTag,
@@ -80,6 +81,7 @@ export async function replicateDeletion(
     return ok(`skipped: ${need.value.reason}`);
   }
   const removed = await remove(deletion, covering(item, record, found), found);
+  if (!removed.ok && isRunning(removed.error)) return ok("skipped: it runs at the destination");
   if (!removed.ok && isSuperseded(removed.error)) {
     const spared = await spareNewTag(deletion, item);
     if (!spared.ok) return spared;

@@ -1,0 +1,80 @@
+// Lets an operator drop nodes that are gone for good, without waiting for their silence to run out.
+
+import type { XStatic } from "typebox/schema";
+import {
+  type ApiReply,
+  type ApiRequest,
+  type Context,
+  commitFailed,
+  failed,
+  reply,
+  route,
+} from "../../access/index.ts";
+import { type ApiForgottenNodes, forgottenNodesSchema } from "../../base/index.ts";
+import { allDroppedNodes, forgetNode, silentAfterMs, timedNodes } from "./silence.store.ts";
+import type { NodeId } from "./tables.store.ts";
+
+const name = { type: "string", minLength: 1, maxLength: 320 } as const;
+const query = {
+  type: "object",
+  properties: { node: name, source: name, silent: { type: "boolean" } },
+} as const;
+type Query = XStatic<typeof query>;
+
+export const silenceRoutes = [
+  route({
+    operation: "sampanForgetRunningNodes",
+    method: "DELETE",
+    path: "/api/v2.0/running/nodes",
+    // It ends the protection of images in every project, so only administrators may do it.
+    access: { system: "configuration:update" },
+    audit: "configuration",
+    schema: { query, reply: forgottenNodesSchema },
+    handle: forget,
+  }),
+];
+
+async function forget(
+  context: Context,
+  { query: given }: ApiRequest<unknown, Query>,
+): Promise<ApiReply<ApiForgottenNodes>> {
+  // A mistyped filter would otherwise drop more than the caller meant.
+  const unknown = Object.keys(given).find((each) => !Object.hasOwn(query.properties, each));
+  if (unknown !== undefined)
+    return failed("bad-request", `unknown filter "${unknown.slice(0, 64)}"`);
+  if (given.node === undefined && given.silent !== true)
+    return failed("bad-request", "give a node, or silent=true to forget all silent nodes");
+  const nodes = await findNodes(context, given);
+  if (given.node !== undefined && nodes.length === 0)
+    return failed("not-found", `${given.silent ? "silent " : ""}node ${given.node} not found`);
+  if (nodes.length > 1 && given.silent !== true) {
+    const some = nodes.slice(0, 5).map(({ source, node }) => `${node} of the source ${source}`);
+    return failed(
+      "conflict",
+      `several nodes match: ${some.join(", ")}; give the ID and source, or select the silent ones`,
+    );
+  }
+  for (const node of nodes) {
+    const forgotten = await forgetNode(context.store, node);
+    if (!forgotten.ok) return commitFailed(forgotten.error);
+  }
+  return reply(200, { nodes: nodes.length });
+}
+
+/** A node that was dropped counts as silent. */
+async function findNodes({ env, store }: Context, given: Query): Promise<NodeId[]> {
+  const found: NodeId[] = [];
+  const listed = new Set<string>();
+  const consider = (each: NodeId & { readonly name: string }, isSilent: boolean): void => {
+    const { source, node } = each;
+    const key = JSON.stringify([source, node]);
+    const isNamed = given.node === undefined || given.node === node || given.node === each.name;
+    if (!isNamed || source !== (given.source ?? source) || listed.has(key)) return;
+    listed.add(key);
+    if (isSilent || given.silent !== true) found.push({ source, node });
+  };
+  for await (const each of timedNodes(env.clock, store))
+    consider(each, each.silentMs >= silentAfterMs);
+  for await (const each of allDroppedNodes(store)) consider(each, true);
+  return found;
+}

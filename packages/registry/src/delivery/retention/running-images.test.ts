@@ -1,0 +1,192 @@
+// Retention, the removal of untagged images and replicated deletions, beside running images.
+
+import { deepEqual, equal } from "node:assert/strict";
+import { test } from "node:test";
+import { runLoops, runRound } from "../../base/meta/loop-runner.ts";
+import {
+  type MetaWorld,
+  repository,
+  type TestManifest,
+  testImage,
+  testIndex,
+  withMeta,
+} from "../../base/meta/testing/meta-world.ts";
+import { deleteUntagged, estimateUntagged } from "../../content/gc/untagged.ts";
+import { attachCopy } from "../../content/lazy-pull/testing/attach-copy.ts";
+import { createHeartbeat } from "../../content/running/listening.job.ts";
+import { catchUpMs } from "../../content/running/listening.store.ts";
+import { explainProtection, type Protection } from "../../content/running/protection.store.ts";
+import { runOn } from "../../content/running/testing/nodes.ts";
+import { createConnect } from "../../remote/registries/connection.ts";
+import { caughtUp, openSite } from "../../remote/replication/testing/sites.ts";
+import { createReplicaPulls } from "./replica-pulls.ts";
+import { exists, pushAt, ruleOf, runPolicy, setPolicy } from "./testing/retention-world.ts";
+
+const app = repository("library/app");
+const { signal } = new AbortController();
+
+async function push({ env, store }: MetaWorld, image: TestManifest, ...tags: string[]) {
+  await env.clock.sleep(10);
+  await pushAt(store, image, { repository: app, tags, nowMs: env.clock.now() });
+  return image;
+}
+
+const present = ({ store }: MetaWorld, ...images: TestManifest[]) =>
+  Promise.all(images.map((image) => exists(store, app, image)));
+
+type Walker = (...args: Parameters<typeof deleteUntagged>) => Promise<unknown>;
+
+/** Returns the reasons for which manifests stayed. */
+async function collect({ env, store }: MetaWorld, walker: Walker = deleteUntagged) {
+  const reasons: string[] = [];
+  const kept = (_: unknown, why: Protection) => void reasons.push(explainProtection(why));
+  await env.clock.sleep(10);
+  await walker({ env, store, signal }, { sinceMs: env.clock.now(), actor: "gc", found() {}, kept });
+  return reasons.sort();
+}
+
+for (const reported of ["index", "child", "copy", "copy of a child"] as const) {
+  test(`an image stays whole until it stops, if a node reports its ${reported}`, () =>
+    withMeta({}, async (meta) => {
+      const { env, store } = meta;
+      const child = await push(meta, testImage("amd64"));
+      const sibling = await push(meta, testImage("arm64"));
+      const index = await push(meta, testIndex([child, sibling]), "v1");
+      const signature = await push(meta, testImage("signature", { subject: index }));
+      const copy = await attachCopy(store, app, index);
+      // It shares a child with the running index, which does not make it run.
+      const rebuilt = await push(meta, testIndex([sibling]), "v2");
+      await push(meta, testImage("latest"), "v3");
+      const forms = { index, child, copy, "copy of a child": copy.children[0] ?? copy };
+      await runOn(meta, "n", [forms[reported]]);
+      await setPolicy(meta, [ruleOf("latestPushedK", 1)]);
+      equal((await runPolicy(env, { store, isDryRun: true }))?.deletedArtifacts, 1);
+      await runPolicy(env, { store });
+      deepEqual(await present(meta, index, child, sibling, signature), [true, true, true, true]);
+      deepEqual(await present(meta, rebuilt), [false]);
+      await runOn(meta, "n", []);
+      await runPolicy(env, { store });
+      deepEqual(await present(meta, index, child, signature), [false, false, false]);
+    }));
+}
+
+for (const unit of ["artifact", "tag"] as const) {
+  test(`a container that starts during a run by ${unit} keeps its image and tags`, () =>
+    withMeta({}, async (meta) => {
+      const { env, store } = meta;
+      const old = await push(meta, testImage("old"), "v1");
+      await push(meta, testImage("new"), "v2");
+      if (unit === "tag") await push(meta, old, "keep");
+      await setPolicy(
+        meta,
+        [
+          ruleOf("nDaysSinceLastPull", 1),
+          ruleOf("latestPushedK", 1, { tags: "{v2,keep}" }),
+          ruleOf("always", 0, { tags: "v2" }),
+        ],
+        { unit },
+      );
+      // The first flush comes before the evaluation, and each later one before a deletion.
+      let flushes = 0;
+      const flushPulls = async () => {
+        if (++flushes === 2) await runOn(meta, "n", [old]);
+      };
+      const counts = await runPolicy(env, { store, flushPulls });
+      deepEqual([flushes, counts?.deletedTags, await present(meta, old)], [2, 0, [true]]);
+    }));
+}
+
+test("a running image without a tag stays, with a signature in a repository of its own", () =>
+  withMeta({}, async (meta) => {
+    const [running, idle] = [await push(meta, testImage("a")), await push(meta, testImage("b"))];
+    const elsewhere = testImage("elsewhere");
+    const signature = await push(meta, testImage("signature", { subject: elsewhere }));
+    await runOn(meta, "n", [running, elsewhere]);
+    await runOn(meta, "m", [running]);
+    const reasons = [
+      `it belongs to ${elsewhere.digest}, which runs on 1 node`,
+      "it runs on 2 nodes",
+    ];
+    deepEqual(await collect(meta, estimateUntagged), reasons);
+    deepEqual(await collect(meta), reasons);
+    deepEqual(await present(meta, running, signature, idle), [true, true, false]);
+  }));
+
+test("a referrer that runs outlives its subject", () =>
+  withMeta({}, async (meta) => {
+    const subject = await push(meta, testImage("original"));
+    const referrer = await push(meta, testImage("converted", { subject }));
+    await runOn(meta, "n", [referrer]);
+    await collect(meta);
+    deepEqual(await present(meta, subject, referrer), [false, true]);
+  }));
+
+test("after an outage, rules wait until the nodes have had time to report", () =>
+  withMeta({}, async (meta) => {
+    const { env, store } = meta;
+    const [started, idle] = [
+      await push(meta, testImage("a"), "a"),
+      await push(meta, testImage("b")),
+    ];
+    await push(meta, testImage("c"), "c");
+    await setPolicy(meta, [ruleOf("latestPushedK", 1)]);
+    const before = createHeartbeat(env, store);
+    await runRound(env, before, signal);
+    await runOn(meta, "n", []);
+    await runRound(env, before, signal);
+    await env.clock.sleep(3_600_000);
+    deepEqual(await collect(meta), ["the nodes have not yet reported what is running"]);
+
+    const stop = new AbortController();
+    const beating = runLoops(env, [createHeartbeat(env, store)], stop.signal);
+    const run = runPolicy(env, { store });
+    await env.clock.sleep(catchUpMs - 5_000);
+    await runOn(meta, "n", [started]);
+    await run;
+    deepEqual(await present(meta, started, idle), [true, false]);
+    stop.abort();
+    await beating;
+  }));
+
+test("an image that runs at the end of a chain of replicas stays everywhere", async (t) => {
+  const [source, middle, edge] = await Promise.all([openSite(t), openSite(t), openSite(t)]);
+  const first = await source.link(middle);
+  const second = await middle.link(edge);
+  const old = await source.push(`${app}:v1`, "v1");
+  for (const tag of ["v2", "v3"]) await source.push(`${app}:${tag}`, tag);
+  const { env, store } = source;
+  await setPolicy({ env, calm: store }, [ruleOf("always", 0, { tags: "v3" })]);
+  const connect = createConnect(env, { store }, { retriesMax: 0 });
+  t.after(() => connect.close());
+  const settle = () => caughtUp(source, first.id).then(() => caughtUp(middle, second.id));
+  const retain = async () => {
+    await settle();
+    await runPolicy(env, { store, replicaPulls: createReplicaPulls(env, { store, connect }) });
+    await settle();
+    const has = (tag: string) =>
+      Promise.all([source, edge].map(async (site) => (await site.digestOf(app, tag)) !== null));
+    return { v1: await has("v1"), v2: await has("v2") };
+  };
+  await settle();
+  await runOn(edge, "n", [old]);
+  deepEqual(await retain(), { v1: [true, true], v2: [false, false] });
+  await runOn(edge, "n", []);
+  deepEqual(await retain(), { v1: [false, false], v2: [false, false] });
+});
+
+test("a replica keeps a running image and its tag when the source deletes them", async (t) => {
+  const [source, replica] = await Promise.all([openSite(t), openSite(t)]);
+  const { id } = await source.link(replica);
+  const [running, idle] = [await source.push(`${app}:a`, "a"), await source.push(`${app}:b`, "b")];
+  await caughtUp(source, id);
+  await runOn(replica, "n", [running]);
+  for (const { digest } of [running, idle]) await source.remove(app, digest);
+  await caughtUp(source, id);
+  deepEqual(
+    [await replica.digestOf(app, "a"), await replica.digestOf(app, "b")],
+    [running.digest, null],
+  );
+  // A user's deletion through /v2/ is not refused.
+  await replica.remove(app, running.digest);
+  equal(await replica.digestOf(app, running.digest), null);
+});
