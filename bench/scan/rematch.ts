@@ -6,6 +6,7 @@
 
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import type { Digest } from "@sampan/oci/model";
 import { buildImage, type TestLayer } from "@sampan/oci/testing";
 import type { ApiScanAllStats, ApiSecuritySummary } from "@sampan/registry/schema";
 import { npmLayer } from "@sampan/scanner/testing";
@@ -32,7 +33,8 @@ const repositoryCount = 100;
 /** The summary reads every scan record, so frequent polling would slow the re-match down. */
 const pollMs = 500;
 
-export function benchRematch(directory: string, base: TestLayer, rounds: number): Promise<Row[]> {
+/** Returns the folder of a feed that the benchmark may change. */
+export function copyFeed(directory: string): string {
   const feed = join(directory, "feed");
   for (const ecosystem of ["Debian", "npm"]) {
     mkdirSync(join(feed, ecosystem), { recursive: true });
@@ -43,8 +45,13 @@ export function benchRematch(directory: string, base: TestLayer, rounds: number)
       );
     }
   }
+  return feed;
+}
+
+export function benchRematch(directory: string, base: TestLayer, rounds: number): Promise<Row[]> {
+  const feed = copyFeed(directory);
   return withRegistry(directory, feed, async ({ server, client }) => {
-    await pushImages(client, base);
+    await pushImages(client, base, imageCount);
     console.error(`new advisory: ${imageCount} images pushed`);
     await untilQuiet(server);
     const [scanAll] = await costOf(server, () => scanAllImages(client));
@@ -81,17 +88,26 @@ export function benchRematch(directory: string, base: TestLayer, rounds: number)
   });
 }
 
-async function pushImages(client: Client, base: TestLayer): Promise<void> {
-  await pushImage(client, "base", buildImage([base]));
+export async function pushImages(
+  client: Client,
+  base: TestLayer,
+  count: number,
+): Promise<Digest[]> {
+  const first = buildImage([base]);
+  const digests = [first.manifest.digest];
+  await pushImage(client, "base", first);
   await eachAtOnce(repositoryCount, connections, (index) => {
     const mount = `mount=${base.digest}&from=library/base`;
     return client.send("POST", `/v2/library/app-${index}/blobs/uploads/?${mount}`);
   });
   // The base image is one of the images.
-  await eachAtOnce(imageCount - 1, connections, (index) => {
+  await eachAtOnce(count - 1, connections, (index) => {
     const own = npmLayer(`service-${index % repositoryCount}`, `1.0.${index}`);
-    return pushImage(client, `app-${index % repositoryCount}`, buildImage([base, own]), [own]);
+    const image = buildImage([base, own]);
+    digests.push(image.manifest.digest);
+    return pushImage(client, `app-${index % repositoryCount}`, image, [own]);
   });
+  return digests;
 }
 
 async function scanAllImages(client: Client): Promise<void> {

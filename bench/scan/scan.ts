@@ -1,10 +1,10 @@
-// `npm run bench -- scan`: the cost of a first scan beside Trivy, of a new advisory, and of large
-// feeds. It uses the image and the advisories of `npm run clients -- scan`.
+// `npm run bench -- scan`: the cost of a first scan beside Trivy, of a new advisory, of searches
+// of running images, and of large feeds. It uses the image and the advisories of `npm run clients -- scan`.
 
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { TestImage } from "@sampan/oci/testing";
+import type { TestImage, TestLayer } from "@sampan/oci/testing";
 import { adviceFor, install, missingNeeds } from "#clients/install";
 import { readScanImage, scanImageNeeds } from "#clients/scan/image";
 import { advisoryFolder, trivyNeed } from "#clients/scan/trivy";
@@ -12,6 +12,7 @@ import { type BenchOptions, BenchRefusal, type Row } from "../harness/result.ts"
 import { benchFirstScan } from "./first-scan.ts";
 import { benchLargeFeed } from "./large-feed.ts";
 import { benchRematch } from "./rematch.ts";
+import { benchRunning } from "./running.ts";
 import { benchUbuntuFeed } from "./ubuntu-feed.ts";
 
 type Workload = (directory: string, options: BenchOptions) => Promise<Row[]>;
@@ -19,11 +20,10 @@ type Workload = (directory: string, options: BenchOptions) => Promise<Row[]>;
 const workloads: Readonly<Record<string, Workload>> = {
   "first scan": async (directory, options) =>
     benchFirstScan(directory, await prepareImage(options), options),
-  "new advisory": async (directory, options) => {
-    const [base] = (await prepareImage(options)).layers;
-    if (base === undefined) throw new Error("the image has no layers");
-    return benchRematch(directory, base, options.rounds);
-  },
+  "new advisory": async (directory, options) =>
+    benchRematch(directory, await prepareBase(options), options.rounds),
+  "running images": async (directory, options) =>
+    benchRunning(directory, await prepareBase(options), options.rounds),
   "large feed": (directory, options) => benchLargeFeed(directory, options.rounds),
   "Ubuntu feed": (directory, options) => benchUbuntuFeed(directory, options.rounds),
 };
@@ -46,6 +46,12 @@ export async function benchScan(options: BenchOptions): Promise<Row[]> {
     }
   }
   return rows;
+}
+
+async function prepareBase(options: BenchOptions): Promise<TestLayer> {
+  const [base] = (await prepareImage(options)).layers;
+  if (base === undefined) throw new Error("the image has no layers");
+  return base;
 }
 
 async function prepareImage({ peers }: BenchOptions): Promise<TestImage> {

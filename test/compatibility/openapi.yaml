@@ -4108,6 +4108,12 @@ paths:
             default: false
             type: boolean
         - in: query
+          name: with_running
+          required: false
+          schema:
+            default: false
+            type: boolean
+        - in: query
           name: latest_in_repository
           required: false
           schema:
@@ -4351,6 +4357,20 @@ paths:
                       type: integer
                     repository_name:
                       type: string
+                    running:
+                      properties:
+                        containers:
+                          type: integer
+                        node_names:
+                          items:
+                            type: string
+                          type: array
+                        nodes:
+                          type: integer
+                      required:
+                        - nodes
+                        - containers
+                      type: object
                     sbom_overview:
                       properties:
                         cyclonedx_digest:
@@ -4697,6 +4717,98 @@ paths:
             type: integer
       responses:
         2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/projects/{project}/blocks:
+    get:
+      description: Requires project permission `repository:pull`.
+      operationId: sampanGetProjectBlocks
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: query
+          name: after
+          required: false
+          schema:
+            maxLength: 135
+            pattern: ^[0-9a-z:]*$
+            type: string
+        - in: query
+          name: unless
+          required: false
+          schema:
+            maxLength: 64
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  after:
+                    maxLength: 135
+                    pattern: ^[0-9a-z:]*$
+                    type: string
+                  blocks:
+                    items:
+                      properties:
+                        created:
+                          maximum: 8000000000000000
+                          minimum: 0
+                          type: integer
+                        digest:
+                          pattern: ^(sha256:[0-9a-f]{64}|sha512:[0-9a-f]{128})$
+                          type: string
+                        hops:
+                          maximum: 255
+                          minimum: 0
+                          type: integer
+                        manifests:
+                          items:
+                            pattern: ^(sha256:[0-9a-f]{64}|sha512:[0-9a-f]{128})$
+                            type: string
+                          maxItems: 1280
+                          type: array
+                        reason:
+                          maxLength: 500
+                          minLength: 1
+                          type: string
+                      required:
+                        - digest
+                        - reason
+                        - created
+                        - hops
+                        - manifests
+                      type: object
+                    maxItems: 200
+                    type: array
+                  only_adds:
+                    type: boolean
+                  state:
+                    maxLength: 64
+                    type: string
+                  until:
+                    maxLength: 135
+                    pattern: ^[0-9a-z:]*$
+                    type: string
+                required:
+                  - state
+                  - after
+                  - until
+                  - only_adds
+                  - blocks
+                type: object
           description: Success.
         default:
           content:
@@ -6941,6 +7053,12 @@ paths:
           schema:
             default: false
             type: boolean
+        - in: query
+          name: with_running
+          required: false
+          schema:
+            default: false
+            type: boolean
       responses:
         2XX:
           content:
@@ -7180,6 +7298,20 @@ paths:
                       type: integer
                     repository_name:
                       type: string
+                    running:
+                      properties:
+                        containers:
+                          type: integer
+                        node_names:
+                          items:
+                            type: string
+                          type: array
+                        nodes:
+                          type: integer
+                      required:
+                        - nodes
+                        - containers
+                      type: object
                     sbom_overview:
                       properties:
                         cyclonedx_digest:
@@ -7556,6 +7688,12 @@ paths:
           schema:
             default: false
             type: boolean
+        - in: query
+          name: with_running
+          required: false
+          schema:
+            default: false
+            type: boolean
       responses:
         2XX:
           content:
@@ -7794,6 +7932,20 @@ paths:
                     type: integer
                   repository_name:
                     type: string
+                  running:
+                    properties:
+                      containers:
+                        type: integer
+                      node_names:
+                        items:
+                          type: string
+                        type: array
+                      nodes:
+                        type: integer
+                    required:
+                      - nodes
+                      - containers
+                    type: object
                   sbom_overview:
                     properties:
                       cyclonedx_digest:
@@ -8688,6 +8840,95 @@ paths:
           description: Error.
       security:
         - password: []
+  /api/v2.0/projects/{project}/repositories/{repository}/artifacts/{reference}/running:
+    get:
+      description: Requires project permission `artifact:read`.
+      operationId: sampanGetArtifactRunning
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: path
+          name: repository
+          required: true
+          schema:
+            maxLength: 1024
+            type: string
+        - in: path
+          name: reference
+          required: true
+          schema:
+            maxLength: 1024
+            type: string
+        - in: query
+          name: page
+          required: false
+          schema:
+            default: 1
+            type: integer
+        - in: query
+          name: page_size
+          required: false
+          schema:
+            default: 10
+            maximum: 100
+            type: integer
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  containers:
+                    type: integer
+                  items:
+                    items:
+                      properties:
+                        confirmed_time:
+                          format: date-time
+                          type: string
+                        container_names:
+                          items:
+                            type: string
+                          type: array
+                        containers:
+                          type: integer
+                        image:
+                          type: string
+                        name:
+                          type: string
+                        node:
+                          type: string
+                        source:
+                          type: string
+                      required:
+                        - source
+                        - node
+                        - name
+                        - image
+                        - containers
+                        - container_names
+                        - confirmed_time
+                      type: object
+                    type: array
+                  nodes:
+                    type: integer
+                required:
+                  - nodes
+                  - containers
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
   /api/v2.0/projects/{project}/repositories/{repository}/artifacts/{reference}/sbom:
     get:
       description: Requires project permission `artifact-addition:read`.
@@ -9385,6 +9626,12 @@ paths:
           schema:
             default: false
             type: boolean
+        - in: query
+          name: with_running
+          required: false
+          schema:
+            default: false
+            type: boolean
       responses:
         2XX:
           content:
@@ -9626,6 +9873,20 @@ paths:
                           type: integer
                         repository_name:
                           type: string
+                        running:
+                          properties:
+                            containers:
+                              type: integer
+                            node_names:
+                              items:
+                                type: string
+                              type: array
+                            nodes:
+                              type: integer
+                          required:
+                            - nodes
+                            - containers
+                          type: object
                         sbom_overview:
                           properties:
                             cyclonedx_digest:
@@ -13424,6 +13685,94 @@ paths:
                 items:
                   type: string
                 type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/replication/blocks:
+    put:
+      description: Requires a login.
+      operationId: sampanOfferBlocks
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                origin:
+                  maxLength: 320
+                  minLength: 1
+                  type: string
+                page:
+                  properties:
+                    after:
+                      maxLength: 135
+                      pattern: ^[0-9a-z:]*$
+                      type: string
+                    blocks:
+                      items:
+                        properties:
+                          created:
+                            maximum: 8000000000000000
+                            minimum: 0
+                            type: integer
+                          digest:
+                            pattern: ^(sha256:[0-9a-f]{64}|sha512:[0-9a-f]{128})$
+                            type: string
+                          hops:
+                            maximum: 255
+                            minimum: 0
+                            type: integer
+                          manifests:
+                            items:
+                              pattern: ^(sha256:[0-9a-f]{64}|sha512:[0-9a-f]{128})$
+                              type: string
+                            maxItems: 1280
+                            type: array
+                          reason:
+                            maxLength: 500
+                            minLength: 1
+                            type: string
+                        required:
+                          - digest
+                          - reason
+                          - created
+                          - hops
+                          - manifests
+                        type: object
+                      maxItems: 200
+                      type: array
+                    only_adds:
+                      type: boolean
+                    state:
+                      maxLength: 64
+                      type: string
+                    until:
+                      maxLength: 135
+                      pattern: ^[0-9a-z:]*$
+                      type: string
+                  required:
+                    - state
+                    - after
+                    - until
+                    - only_adds
+                    - blocks
+                  type: object
+                project_name:
+                  maxLength: 255
+                  type: string
+              required:
+                - project_name
+                - origin
+                - page
+              type: object
+        required: true
+      responses:
+        2XX:
           description: Success.
         default:
           content:
@@ -17962,6 +18311,193 @@ paths:
           description: Error.
       security:
         - password: []
+  /api/v2.0/running/images:
+    get:
+      description: Requires a login.
+      operationId: sampanListRunningImages
+      parameters:
+        - in: query
+          name: page
+          required: false
+          schema:
+            default: 1
+            type: integer
+        - in: query
+          name: page_size
+          required: false
+          schema:
+            default: 10
+            maximum: 100
+            type: integer
+        - in: query
+          name: project
+          required: false
+          schema:
+            maxLength: 255
+            type: string
+        - in: query
+          name: status
+          required: false
+          schema:
+            enum:
+              - scanned
+              - not-scanned
+              - unknown
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  items:
+                    items:
+                      properties:
+                        digest:
+                          type: string
+                        name:
+                          type: string
+                        repository_name:
+                          type: string
+                        running:
+                          properties:
+                            containers:
+                              type: integer
+                            node_names:
+                              items:
+                                type: string
+                              type: array
+                            nodes:
+                              type: integer
+                          required:
+                            - nodes
+                            - containers
+                          type: object
+                        severity:
+                          type: string
+                        status:
+                          enum:
+                            - scanned
+                            - not-scanned
+                            - unknown
+                          type: string
+                        tags:
+                          items:
+                            type: string
+                          type: array
+                      required:
+                        - digest
+                        - status
+                        - tags
+                        - running
+                      type: object
+                    type: array
+                  reported:
+                    type: boolean
+                  totals:
+                    properties:
+                      not_scanned:
+                        type: integer
+                      scanned:
+                        type: integer
+                      unknown:
+                        type: integer
+                    required:
+                      - scanned
+                      - not_scanned
+                      - unknown
+                    type: object
+                required:
+                  - items
+                  - totals
+                  - reported
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/running/images/{digest}:
+    get:
+      description: Requires system permission `running:list`.
+      operationId: sampanGetDigestRunning
+      parameters:
+        - in: path
+          name: digest
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: query
+          name: page
+          required: false
+          schema:
+            default: 1
+            type: integer
+        - in: query
+          name: page_size
+          required: false
+          schema:
+            default: 10
+            maximum: 100
+            type: integer
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  containers:
+                    type: integer
+                  items:
+                    items:
+                      properties:
+                        confirmed_time:
+                          format: date-time
+                          type: string
+                        container_names:
+                          items:
+                            type: string
+                          type: array
+                        containers:
+                          type: integer
+                        image:
+                          type: string
+                        name:
+                          type: string
+                        node:
+                          type: string
+                        source:
+                          type: string
+                      required:
+                        - source
+                        - node
+                        - name
+                        - image
+                        - containers
+                        - container_names
+                        - confirmed_time
+                      type: object
+                    type: array
+                  nodes:
+                    type: integer
+                required:
+                  - nodes
+                  - containers
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
   /api/v2.0/running/reports:
     get:
       description: Requires system permission `running:create`.
@@ -19325,6 +19861,11 @@ paths:
             maxLength: 255
             type: string
         - in: query
+          name: running
+          required: false
+          schema:
+            type: boolean
+        - in: query
           name: page_size
           required: false
           schema:
@@ -19365,6 +19906,20 @@ paths:
                       type: integer
                     repository_name:
                       type: string
+                    running:
+                      properties:
+                        containers:
+                          type: integer
+                        node_names:
+                          items:
+                            type: string
+                          type: array
+                        nodes:
+                          type: integer
+                      required:
+                        - nodes
+                        - containers
+                      type: object
                     severity:
                       type: string
                     status:
@@ -19424,6 +19979,11 @@ paths:
             maxLength: 255
             type: string
         - in: query
+          name: running
+          required: false
+          schema:
+            type: boolean
+        - in: query
           name: page_size
           required: false
           schema:
@@ -19472,6 +20032,20 @@ paths:
                           type: integer
                         repository_name:
                           type: string
+                        running:
+                          properties:
+                            containers:
+                              type: integer
+                            node_names:
+                              items:
+                                type: string
+                              type: array
+                            nodes:
+                              type: integer
+                          required:
+                            - nodes
+                            - containers
+                          type: object
                         tags:
                           items:
                             type: string
@@ -19524,6 +20098,11 @@ paths:
           schema:
             default: false
             type: boolean
+        - in: query
+          name: running
+          required: false
+          schema:
+            type: boolean
       responses:
         2XX:
           content:
@@ -19547,6 +20126,20 @@ paths:
                           type: integer
                         repository_name:
                           type: string
+                        running:
+                          properties:
+                            containers:
+                              type: integer
+                            node_names:
+                              items:
+                                type: string
+                              type: array
+                            nodes:
+                              type: integer
+                          required:
+                            - nodes
+                            - containers
+                          type: object
                       required:
                         - project_id
                         - repository_name
@@ -19599,6 +20192,8 @@ paths:
                   total_vuls:
                     type: integer
                   unknown_cnt:
+                    type: integer
+                  unknown_image_cnt:
                     type: integer
                 required:
                   - critical_cnt
@@ -19657,6 +20252,11 @@ paths:
           schema:
             default: false
             type: boolean
+        - in: query
+          name: running
+          required: false
+          schema:
+            type: boolean
       responses:
         2XX:
           content:
@@ -19684,6 +20284,20 @@ paths:
                       type: integer
                     repository_name:
                       type: string
+                    running:
+                      properties:
+                        containers:
+                          type: integer
+                        node_names:
+                          items:
+                            type: string
+                          type: array
+                        nodes:
+                          type: integer
+                      required:
+                        - nodes
+                        - containers
+                      type: object
                     severity:
                       type: string
                     status:
@@ -20507,6 +21121,209 @@ paths:
             type: string
       responses:
         2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/system/blocks:
+    get:
+      description: Requires system permission `block:list`.
+      operationId: sampanListBlocks
+      parameters:
+        - in: query
+          name: page
+          required: false
+          schema:
+            default: 1
+            type: integer
+        - in: query
+          name: page_size
+          required: false
+          schema:
+            default: 10
+            maximum: 100
+            type: integer
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                items:
+                  properties:
+                    actor:
+                      type: string
+                    creation_time:
+                      format: date-time
+                      type: string
+                    digest:
+                      type: string
+                    image:
+                      type: string
+                    manifests:
+                      items:
+                        type: string
+                      type: array
+                    reason:
+                      type: string
+                    repositories:
+                      items:
+                        type: string
+                      type: array
+                    source:
+                      type: string
+                    warnings:
+                      items:
+                        type: string
+                      type: array
+                  required:
+                    - digest
+                    - image
+                    - reason
+                    - actor
+                    - creation_time
+                    - manifests
+                  type: object
+                type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    post:
+      description: Requires system permission `block:create`.
+      operationId: sampanBlockImage
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                image:
+                  maxLength: 512
+                  type: string
+                reason:
+                  maxLength: 500
+                  minLength: 1
+                  type: string
+              required:
+                - image
+                - reason
+              type: object
+        required: true
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  actor:
+                    type: string
+                  creation_time:
+                    format: date-time
+                    type: string
+                  digest:
+                    type: string
+                  image:
+                    type: string
+                  manifests:
+                    items:
+                      type: string
+                    type: array
+                  reason:
+                    type: string
+                  repositories:
+                    items:
+                      type: string
+                    type: array
+                  source:
+                    type: string
+                  warnings:
+                    items:
+                      type: string
+                    type: array
+                required:
+                  - digest
+                  - image
+                  - reason
+                  - actor
+                  - creation_time
+                  - manifests
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/system/blocks/{digest}:
+    delete:
+      description: Requires system permission `block:delete`.
+      operationId: sampanUnblockImage
+      parameters:
+        - in: path
+          name: digest
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: query
+          name: source
+          required: false
+          schema:
+            maxLength: 512
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                items:
+                  properties:
+                    actor:
+                      type: string
+                    creation_time:
+                      format: date-time
+                      type: string
+                    digest:
+                      type: string
+                    image:
+                      type: string
+                    manifests:
+                      items:
+                        type: string
+                      type: array
+                    reason:
+                      type: string
+                    repositories:
+                      items:
+                        type: string
+                      type: array
+                    source:
+                      type: string
+                    warnings:
+                      items:
+                        type: string
+                      type: array
+                  required:
+                    - digest
+                    - image
+                    - reason
+                    - actor
+                    - creation_time
+                    - manifests
+                  type: object
+                type: array
           description: Success.
         default:
           content:

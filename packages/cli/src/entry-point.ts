@@ -32,6 +32,7 @@ export const loneCommands = new Map<string, () => Promise<AddCommands>>([
   ["retention", async () => noun((await import("./admin/retention/retention.ts")).retentionNoun)],
   ["webhook", async () => noun((await import("./admin/webhooks/webhook.ts")).webhookNoun)],
   ["scan", async () => noun((await import("./admin/scanning/scan.ts")).scanNoun)],
+  ["running", async () => noun((await import("./admin/running/running.ts")).runningNoun)],
   ["member", async () => noun((await import("./admin/member.ts")).memberNoun)],
   ["robot", async () => noun((await import("./admin/robots/robot.ts")).robotNoun)],
   ["token", async () => noun((await import("./admin/token.ts")).tokenNoun)],

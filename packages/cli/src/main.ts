@@ -29,6 +29,7 @@ import { repositoryNoun } from "./admin/repository.ts";
 import { retentionNoun } from "./admin/retention/retention.ts";
 import { robotNoun } from "./admin/robots/robot.ts";
 import { roleNoun } from "./admin/role.ts";
+import { runningNoun } from "./admin/running/running.ts";
 import { sbomNoun } from "./admin/sbom.ts";
 import { scannerNoun } from "./admin/scanner.ts";
 import { scanNoun } from "./admin/scanning/scan.ts";
@@ -113,7 +114,7 @@ function addCommands(program: Command, terminal: Terminal): void {
   const artifact = addNoun(program, terminal, artifactNoun);
   addCopy(artifact, terminal);
   addSignAndVerify(artifact, terminal);
-  for (const noun of [tagNoun, labelNoun]) addNoun(program, terminal, noun);
+  for (const noun of [tagNoun, labelNoun, runningNoun]) addNoun(program, terminal, noun);
   for (const noun of [trashNoun, retentionNoun, webhookNoun]) addNoun(program, terminal, noun);
   for (const noun of [scanNoun, allowlistNoun, vexNoun, sbomNoun]) addNoun(program, terminal, noun);
   addNoun(program, terminal, blockNoun);

@@ -17,6 +17,7 @@ import { projectTabs } from "./pages/project/routes.ts";
 import { replicationRoutes } from "./pages/replication/routes.ts";
 import { retentionTabs } from "./pages/retention/routes.ts";
 import { rollOutRoutes } from "./pages/roll-outs/routes.ts";
+import { runningRoutes } from "./pages/running/routes.ts";
 import { securityRoutes, securityTabs } from "./pages/security/routes.ts";
 import { storeRoutes } from "./pages/store/routes.ts";
 import { systemRoutes, systemTabs } from "./pages/system/routes.ts";
@@ -77,7 +78,7 @@ const pages: RouteObject[] = [
   projectRoute,
   ...harborRoutes,
   ...explorerRoutes,
-  { Component: RequireUser, children: [...accountRoutes, adminRoute] },
+  { Component: RequireUser, children: [...accountRoutes, ...runningRoutes, adminRoute] },
   { path: "*", Component: NotFoundPage },
 ];
 

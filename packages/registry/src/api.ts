@@ -101,6 +101,8 @@ type AnyRoute =
   | In<typeof import("./security/security-hub/affected.api.ts")>
   | In<typeof import("./security/security-hub/export.api.ts")>
   | In<typeof import("./security/security-hub/packages.api.ts")>
+  | In<typeof import("./security/security-hub/running.api.ts")>
+  | In<typeof import("./content/running/where.api.ts")>
   | In<typeof import("./security/security-hub/security-hub.api.ts")>
   | In<typeof import("./security/signing/signers.api.ts")>
   | In<typeof import("./operation/storage/scrub/scrub.api.ts")>

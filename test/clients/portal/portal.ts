@@ -18,6 +18,7 @@ import { retentionFlow } from "./retention-flow.ts";
 import { roleFlow } from "./role-flow.ts";
 import { rollOutFlow } from "./roll-out-flow.ts";
 import { routingFlow } from "./routing-flow.ts";
+import { runningFlow } from "./running-flow.ts";
 import { selectorFlow } from "./selector-flow.ts";
 import { shellFlow } from "./shell-flow.ts";
 import { storeFlow } from "./store-flow.ts";
@@ -59,6 +60,8 @@ async function prepare({ folder, atEnd, isShortRun = false }: Bench): Promise<re
     modelFlow,
     ...operationFlows,
     healthFlow,
+    // The images that it reports could no longer be deleted without a question.
+    runningFlow,
     // It evicts the node west-1, which earlier flows need.
     actionsFlow,
   ];

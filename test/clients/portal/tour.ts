@@ -96,6 +96,7 @@ async function administrationStops({ api }: DemoSite): Promise<Stop[]> {
     ["/admin/health", "Check now", both],
     ["/admin/security", "SAMPLE-1001", both],
     ["/admin/security/vulnerabilities", "sample-router"],
+    ["/admin/security/running", "No node reports its containers"],
     ["/admin/security/scanning", "PyPI"],
     ["/admin/security/scanners", "Built in"],
     ["/admin/security/allowlist", "The allowlist is empty"],

@@ -5,7 +5,7 @@ import { artifactRoute } from "@sampan/registry/api";
 import { type ApiArtifact, modelType } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
 import { artifactPages, listedWord, withoutZeroTimes } from "./client/artifacts.ts";
-import { printRows } from "./client/lists.ts";
+import { peek, printRows } from "./client/lists.ts";
 import { parseArtifact } from "./client/names.ts";
 import { printDone, printObject, yesOption } from "./client/results.ts";
 import type { ServerClient } from "./client/server-client.ts";
@@ -14,6 +14,7 @@ import { type Noun, verb } from "./client/verb.ts";
 import { confirmDeletion, runningLines } from "./in-use.ts";
 import { convertVerb, lazyPullText } from "./lazy-pull.ts";
 import { modelFacts, modelVerbs, typeName } from "./models.ts";
+import { runningColumn, whereText } from "./running/running-text.ts";
 import { scanOf, scanText, shortScanText } from "./scanning/severity.ts";
 import { shortSignatureText, signatureFacts, signersText } from "./signing/signature-text.ts";
 import {
@@ -32,6 +33,7 @@ const withAll = {
   with_label: true,
   with_accessory: true,
   with_scan_overview: true,
+  with_running: true,
 };
 const withDetails = { ...withAll, with_signature: true, with_lazy_pull: true };
 
@@ -70,6 +72,7 @@ const list = verb<{ wide?: boolean; type?: string[] }>({
     { flags: "--wide", means: "also show the results of scans and who signed" },
   ],
   quiet: "the digests",
+  notes: "If nodes report their containers, the column RUNNING shows where an image runs.",
   examples: ["sampan artifact list team-a/app", "sampan artifact list team-a/app --wide"],
   async run(call, name) {
     const isWide = call.options.wide === true;
@@ -78,7 +81,8 @@ const list = verb<{ wide?: boolean; type?: string[] }>({
     const q = types && `type={${types.join(" ")}}`;
     const pages = artifactPages(call.server, name, { ...query, q });
     // The server applies no filter to an artifact that is named by its tag or digest.
-    await printRows(call, types === undefined ? pages : ofTypes(pages, types), {
+    const [first = [], all] = await peek(types === undefined ? pages : ofTypes(pages, types));
+    await printRows(call, all, {
       plural: `artifacts${types === undefined ? "" : " of this type"} in ${name}`,
       name: ({ digest }) => digest,
       columns: {
@@ -88,6 +92,7 @@ const list = verb<{ wide?: boolean; type?: string[] }>({
         PUSHED: ({ push_time }) => wholeSeconds(push_time),
         LABELS: labelsOf,
         ...(isWide ? wideColumns : {}),
+        ...(first.some(({ running }) => running !== undefined) ? runningColumn : {}),
         // The full digest comes last, so that it can be copied even if a narrow terminal wraps it.
         DIGEST: ({ digest }) => digest,
       },
@@ -113,6 +118,7 @@ const show = verb({
         labels: labelsOf(artifact),
         pushed: wholeSeconds(artifact.push_time),
         pulled: wholeSeconds(artifact.pull_time),
+        running: whereText(artifact.running),
         // The config of an Ollama model names a platform that means nothing.
         platforms: artifact.model === undefined ? platformsOf(artifact) : undefined,
         "signed by": signersText(artifact.signatures) ?? accessoriesOf(artifact, "signature"),

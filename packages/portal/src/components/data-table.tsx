@@ -54,15 +54,18 @@ export function DataTable<Row>(
   );
 }
 
-/** Shows rows that are already loaded, filtered and sorted, one page at a time. */
+/** Shows rows that are already loaded, filtered and sorted, one page at a time. With `total`, they are one page. */
 export function LocalTable<Row>(
-  props: TableProps<Row> & { readonly rows: readonly Row[] },
+  props: TableProps<Row> & { readonly rows: readonly Row[]; readonly total?: number },
 ): ReactNode {
-  const { list, rows } = props;
-  const shown = list ? rows.slice((list.page - 1) * pageSize, list.page * pageSize) : rows;
+  const { list, rows, total } = props;
+  const shown =
+    list && total === undefined
+      ? rows.slice((list.page - 1) * pageSize, list.page * pageSize)
+      : rows;
   return (
     <Paper withBorder className="table-frame">
-      <Rows {...props} page={{ rows: shown, total: rows.length }} />
+      <Rows {...props} page={{ rows: shown, total: total ?? rows.length }} />
     </Paper>
   );
 }

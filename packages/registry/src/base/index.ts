@@ -209,7 +209,14 @@ export {
   type TaskCounts,
   takeoverMs,
 } from "./jobs/jobs.core.ts";
-export { type Backlog, isPaused, queueStatus, schedulerQueue, setPaused } from "./jobs/queues.ts";
+export {
+  type Backlog,
+  isPaused,
+  moveToFront,
+  queueStatus,
+  schedulerQueue,
+  setPaused,
+} from "./jobs/queues.ts";
 export {
   type Attributes,
   deleteSchedule,

@@ -445,6 +445,14 @@ export {
   findProtections,
   type Protection,
 } from "./running/protection.store.ts";
+export {
+  findHolders,
+  type Holders,
+  listRunningImages,
+  manifestKey,
+  runningHolders,
+} from "./running/holders.store.ts";
+export { isReported } from "./running/nodes.store.ts";
 export { applyReports } from "./running/reports.store.ts";
 export {
   formsOf,
@@ -452,6 +460,8 @@ export {
   runningDigestsOfMany,
   runsAnything,
 } from "./running/running.store.ts";
+export { type RunningTotals, runningTotals, startedDigests } from "./running/tables.store.ts";
+export { apiRunning, maySeeNodes, readRunning, repositoryTest } from "./running/where.api.ts";
 export * as contentTableFiles from "./table-files.ts";
 export {
   type History,

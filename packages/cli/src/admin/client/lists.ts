@@ -60,6 +60,18 @@ export async function printRows<Row>(
   terminal.err(`sampan: ${message}\n`);
 }
 
+/** Returns the first page, which may decide the columns, and then all pages. */
+export async function peek<Page>(
+  pages: AsyncGenerator<Page>,
+): Promise<[Page | undefined, AsyncGenerator<Page>]> {
+  const first = await pages.next();
+  async function* all(): AsyncGenerator<Page> {
+    if (!first.done) yield first.value;
+    yield* pages;
+  }
+  return [first.done ? undefined : first.value, all()];
+}
+
 interface Printer<Item> {
   add(items: readonly Partial<Item>[]): void;
   end(): void;

@@ -4,6 +4,7 @@ import type { QueryOf } from "@sampan/registry/api";
 import type { ApiPackageItem } from "@sampan/registry/schema";
 import { printRows, responsesOf } from "../client/lists.ts";
 import type { Call } from "../client/verb.ts";
+import { noteUnsearched, runningColumn } from "../running/running-text.ts";
 
 export async function printImagesWithPackage(
   call: Call,
@@ -28,6 +29,7 @@ export async function printImagesWithPackage(
       INSTALLED: ({ version, uncertain }) => (uncertain ? `${version} (uncertain)` : version),
       TYPE: ({ type }) => type,
       PATH: ({ path }) => path,
+      ...(query.running ? runningColumn : {}),
       DIGEST: ({ digest }) => digest,
     },
   });
@@ -38,4 +40,5 @@ export async function printImagesWithPackage(
     "examined only in part": total.incomplete,
   }).flatMap(([what, count]) => (count === 0 ? [] : [`; ${count} ${what}`]));
   call.terminal.err(`sampan: searched ${total.searched} of ${all} images${gaps.join("")}\n`);
+  if (query.running) await noteUnsearched(call, query.project);
 }

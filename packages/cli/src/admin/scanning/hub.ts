@@ -5,16 +5,29 @@ import { type ApiScanExportRequest, scanExportDataType } from "@sampan/registry/
 import { CommandFailure } from "../../failure.ts";
 import { rejectUnused } from "../../input.ts";
 import { printTable } from "../../output.ts";
-import { findIn, printList } from "../client/lists.ts";
+import { findIn, printList, textOf } from "../client/lists.ts";
 import { projectId } from "../client/project-id.ts";
 import { printObject } from "../client/results.ts";
 import type { ServerClient } from "../client/server-client.ts";
 import { append, verb } from "../client/verb.ts";
+import {
+  nodesText,
+  noteUnsearched,
+  runningColumn,
+  runningOption,
+} from "../running/running-text.ts";
 import { printImagesWithPackage } from "./hub-packages.ts";
 import { countsText } from "./severity.ts";
 import { timeoutOption, type WaitOptions, waitFor } from "./wait.ts";
 
-export const affectedVerb = verb<{ project?: string; package?: string; versions?: string }>({
+interface AffectedOptions {
+  readonly project?: string;
+  readonly package?: string;
+  readonly versions?: string;
+  readonly running?: boolean;
+}
+
+export const affectedVerb = verb<AffectedOptions>({
   name: "affected",
   words: { "[ID]": "a CVE id, or an alias such as a GHSA id" },
   description:
@@ -29,18 +42,20 @@ export const affectedVerb = verb<{ project?: string; package?: string; versions?
       means: "only these versions of it, such as 5.6.0, 1.2.x or '>=2.0,<2.17.1'",
     },
     { flags: "--project <PROJECT>", means: "search only this project" },
+    runningOption,
   ],
   quiet: "REPOSITORY@DIGEST",
   examples: [
     "sampan scan affected CVE-2021-44228",
+    "sampan scan affected CVE-2021-44228 --running",
     "sampan scan affected GHSA-jfh8-c2jp-5v3q --project team-a",
     "sampan scan affected --package log4j-core --versions '>=2.0,<2.17.1'",
     "sampan scan affected --package xz-utils@5.6.0",
   ],
   async run(call, text: string | undefined) {
-    const { package: name, versions: version, project } = call.options;
+    const { package: name, versions: version, project, running } = call.options;
     if (name !== undefined && text === undefined) {
-      return printImagesWithPackage(call, { name, version, project });
+      return printImagesWithPackage(call, { name, version, project, running });
     }
     if (name !== undefined || text === undefined) {
       throw new CommandFailure(
@@ -51,8 +66,8 @@ export const affectedVerb = verb<{ project?: string; package?: string; versions?
     rejectUnused({ "--versions": version }, "without --package");
     const id = parseVulnerabilityId(text);
     await printList(call, "GET /security/affected", {
-      query: { cve_id: id, project },
-      plural: `scanned images with ${id}`,
+      query: { cve_id: id, project, running },
+      plural: `scanned${running ? " running" : ""} images with ${id}`,
       name: ({ repository_name, digest }) => `${repository_name}@${digest}`,
       columns: {
         REPOSITORY: ({ repository_name }) => repository_name,
@@ -62,9 +77,11 @@ export const affectedVerb = verb<{ project?: string; package?: string; versions?
         PACKAGE: (item) => item.package,
         INSTALLED: ({ version }) => version,
         FIXED: ({ fixed_version }) => fixed_version,
+        ...(running ? runningColumn : {}),
         DIGEST: ({ digest }) => digest,
       },
     });
+    if (running) await noteUnsearched(call, project);
   },
 });
 
@@ -89,13 +106,15 @@ function parseVulnerabilityId(text: string): string {
 /** The server gives up after five minutes. */
 const summaryTimeoutMs = 330_000;
 
-export const summaryVerb = verb({
+export const summaryVerb = verb<{ running?: boolean }>({
   name: "summary",
   description: "Show the vulnerability totals, and the most dangerous images and CVEs.",
-  examples: ["sampan scan summary"],
+  options: [runningOption],
+  examples: ["sampan scan summary", "sampan scan summary --running"],
   async run(call) {
     const { server, terminal, options } = call;
-    const query = { with_dangerous_cve: true, with_dangerous_artifact: true };
+    const { running } = options;
+    const query = { with_dangerous_cve: true, with_dangerous_artifact: true, running };
     const { body } = await server.demand("GET /security/summary", {
       query,
       timeoutMs: summaryTimeoutMs,
@@ -110,9 +129,12 @@ export const summaryVerb = verb({
       unknown: body.unknown_cnt,
     });
     printObject(call, {
-      title: "security summary",
+      title: running ? "security summary of the running images" : "security summary",
       facts: {
-        scanned: `${body.scanned_cnt} of ${body.total_artifact} artifacts`,
+        scanned: `${body.scanned_cnt} of ${body.total_artifact} ${running ? "images" : "artifacts"}`,
+        unknown: body.unknown_image_cnt
+          ? `${body.unknown_image_cnt} (not in this registry; see: sampan running list --status unknown)`
+          : undefined,
         "not covered": body.not_covered_cnt || undefined,
         vulnerabilities: body.total_vuls === 0 ? 0 : `${body.total_vuls} (${counts})`,
         fixable: body.fixable_cnt,
@@ -122,6 +144,7 @@ export const summaryVerb = verb({
     if (options.json === true) return;
     const images = (body.dangerous_artifacts ?? []).map((image) => [
       ...[image.critical_cnt, image.high_cnt, image.medium_cnt].map(String),
+      ...(running ? [textOf(nodesText(image.running))] : []),
       `${image.repository_name}@${image.digest}`,
     ]);
     const cves = (body.dangerous_cves ?? []).map((cve) => [
@@ -136,7 +159,7 @@ export const summaryVerb = verb({
       terminal.out("\n");
       printTable(terminal, head, rows);
     };
-    printSection(["CRITICAL", "HIGH", "MEDIUM", "IMAGE"], images);
+    printSection(["CRITICAL", "HIGH", "MEDIUM", ...(running ? ["RUNNING"] : []), "IMAGE"], images);
     printSection(["SEVERITY", "CVSS", "ID", "PACKAGE", "INSTALLED"], cves);
   },
 });

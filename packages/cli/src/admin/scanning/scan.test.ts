@@ -1,10 +1,10 @@
 // `sampan scan` against a real server with a feed directory, and against scripted responses for the
 // states that a real scan passes too quickly.
 
-import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
+import { deepEqual, doesNotMatch, equal, match, ok } from "node:assert/strict";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { computeDigest } from "@sampan/oci/model";
+import { changesOf, computeDigest, nodeImagesOf } from "@sampan/oci/model";
 import { buildImage, buildIndex, type TestImage } from "@sampan/oci/testing";
 import { debianLayer, filesLayer, osRelease, osvRecord, writeFeed } from "@sampan/scanner/testing";
 import { createDirectory, password, run, up } from "../../testing/running-server.ts";
@@ -58,7 +58,7 @@ async function world(context: TestContext) {
     }
     await tagAs(tag, image.manifest);
   };
-  return { sampan, push, tagAs };
+  return { sampan, push, tagAs, url };
 }
 
 const curl = { name: "curl", version: "1.0" };
@@ -208,4 +208,42 @@ test("an image may be typed as other tools print it", () => {
     const expected = { project: "a", repository: "b/c", reference: "latest" };
     deepEqual(parseImage(text, "http://127.0.0.1:8080"), expected, text);
   }
+});
+
+test("a running image is found by its CVE, with its nodes as plain text", async (context) => {
+  const { sampan, push, url } = await world(context);
+  const [image, idle] = [[curl], [curl, zlib]].map((it) => buildImage([debianLayer(it, endless)]));
+  ok(image && idle);
+  await push(image, "v1");
+  await push(idle, "v2");
+  for (const tag of ["v1", "v2"]) await sampan(`scan run library/app:${tag}`);
+  const search = "scan affected CVE-2024-0001 --running";
+  match((await sampan(search)).err, /no node reports its containers/);
+  doesNotMatch((await sampan("artifact list library/app")).out, /RUNNING/);
+
+  const foreign = computeDigest(Buffer.from("foreign"));
+  const containers = [
+    { digest: image.manifest.digest, image: "app:v1", name: "web\n1" },
+    { digest: foreign, image: "redis:7", name: "cache" },
+  ];
+  const report = { node: "n", name: "a\u001b[2Jb", ...changesOf(null, nodeImagesOf(containers)) };
+  const { status } = await fetch(`${url}/api/v2.0/running/reports`, {
+    method: "POST",
+    headers: { authorization, "content-type": "application/json" },
+    body: JSON.stringify({ reports: [report] }),
+  });
+  equal(status, 200);
+  const node = "a\ufffd\\[2Jb";
+  for (const line of [search, "scan affected --package curl --running"]) {
+    const { out, err } = await sampan(line);
+    match(out, new RegExp(`RUNNING +DIGEST\nlibrary/app +v1 .* ${node} +sha256:\\w+\n$`));
+    match(err, /1 of 2 running images are scanned; 0 not scanned, 1 unknown/);
+  }
+  match((await sampan("artifact list library/app")).out, new RegExp(`\nv1 .* ${node} +sha256:`));
+  match((await sampan("artifact show library/app:v1")).out, /running +1 container on 1 node/);
+  match((await sampan("running nodes library/app:v1")).out, /Z +web\ufffd1\n$/);
+  match((await sampan(`running nodes ${foreign}`)).out, / cache\n$/);
+  match((await sampan("running list")).out, /redis:7 +- +unknown \(not here\) +1 /);
+  equal((await sampan("running list --status unknown -q")).out, `${foreign}\n`);
+  match((await sampan("scan summary --running")).out, /scanned +1 of 1 images\n +unknown +1 /);
 });

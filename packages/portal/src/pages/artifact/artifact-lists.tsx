@@ -21,6 +21,7 @@ import { Toolbar } from "../../components/toolbar.tsx";
 import { ShortDigest, Time, useFormats } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { artifactLink } from "../../links.ts";
+import { RunningBadge } from "../running/running-badge.tsx";
 import { ScanSummary } from "../security/findings/scan-summary.tsx";
 import { ActionDialog, ArtifactMenu, type OpenAction } from "./artifact-actions.tsx";
 import {
@@ -78,6 +79,7 @@ export function TagList({ repository }: Props): ReactNode {
           {name}
         </Anchor>
         {immutable && <ImmutableMark />}
+        <RunningBadge running={artifact.running} />
         <Labels artifact={artifact} />
       </Group>
       <Text size="xs" c="dimmed">
@@ -139,6 +141,7 @@ export function DigestList({ repository }: Props): ReactNode {
         <Anchor component={Link} to={artifactLink(repository, artifact.digest)} fw={600}>
           <ShortDigest digest={artifact.digest} />
         </Anchor>
+        <RunningBadge running={artifact.running} />
         <Labels artifact={artifact} />
       </Group>
       {artifact.tags ? (

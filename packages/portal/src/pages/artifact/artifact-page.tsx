@@ -17,6 +17,8 @@ import { isUnfinished } from "../../components/values.tsx";
 import { artifactLink, projectLink, repositoryLink } from "../../links.ts";
 import { NotFoundPage } from "../../shell/status-pages.tsx";
 import { NodesTab } from "../roll-outs/nodes-tab.tsx";
+import { RunningBadge } from "../running/running-badge.tsx";
+import { RunningSection } from "../running/running-section.tsx";
 import { ArtifactVulnerabilities } from "../security/findings/artifact-vulnerabilities.tsx";
 import { ArtifactSbom } from "../security/sbom/artifact-sbom.tsx";
 import { ArtifactSignatures } from "../security/signing/artifact-signatures.tsx";
@@ -68,8 +70,17 @@ const tabs = [
   { name: "signatures", Content: ArtifactSignatures, isShown: always },
   { name: "tags", Content: TagsTab, isShown: always },
   { name: "accessories", Content: AccessoriesTab, isShown: always },
-  { name: "nodes", Content: NodesTab, isShown: isSignedIn },
+  { name: "nodes", Content: Nodes, isShown: isSignedIn },
 ] as const;
+
+function Nodes(props: ArtifactProps): ReactNode {
+  return (
+    <Stack>
+      <RunningSection {...props} />
+      <NodesTab {...props} />
+    </Stack>
+  );
+}
 
 export function ArtifactPage(): ReactNode {
   const t = useText();
@@ -136,6 +147,7 @@ function Artifact({
             <Badge>
               <Kind artifact={artifact} />
             </Badge>
+            <RunningBadge running={artifact.running} />
             <Labels artifact={artifact} />
           </Group>
         }

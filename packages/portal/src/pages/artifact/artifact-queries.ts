@@ -35,6 +35,7 @@ export const artifactDetails = {
   with_immutable_status: true,
   with_signature: true,
   with_scan_overview: true,
+  with_running: true,
 } as const;
 
 export function nameInProject(repository: string): string {

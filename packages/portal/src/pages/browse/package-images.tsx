@@ -6,8 +6,11 @@ import { PackageSearch } from "lucide-react";
 import type { ReactNode } from "react";
 import { request } from "../../api/client.ts";
 import { type Column, LocalTable } from "../../components/data-table.tsx";
+import { useListState } from "../../components/list-state.ts";
 import { Section } from "../../components/page.tsx";
 import { EmptyState } from "../../components/states.tsx";
+import { useRunningColumn } from "../running/running-column.tsx";
+import { runningIn } from "../running/running-filter.tsx";
 import { FoundImage, useImageSearch } from "./image-search.tsx";
 import { useText } from "./search-messages.ts";
 
@@ -16,18 +19,21 @@ const gapKinds = ["not_scanned", "external", "incomplete"] as const;
 /** `text` is a name, and optionally a version range. */
 export function PackageImages({ text }: { readonly text: string }): ReactNode {
   const t = useText();
+  const running = runningIn(useListState());
   const search = useImageSearch(
-    ["packages", text],
-    (after, signal) => request("GET /security/packages", { query: { name: text, after }, signal }),
+    ["packages", text, String(running)],
+    (after, signal) =>
+      request("GET /security/packages", { query: { name: text, running, after }, signal }),
     (body) => body.items,
   );
   const { rows, list, bodies } = search;
+  const runningColumn = useRunningColumn(rows);
   if (search.placeholder !== null) return search.placeholder;
 
   const count = (kind: keyof ApiPackageSearch["images"]): number =>
     bodies.reduce((sum, { images }) => sum + images[kind], 0);
   const gaps = gapKinds.filter((kind) => count(kind) > 0);
-  const columns: Column<ApiPackageItem>[] = [
+  const columns: (Column<ApiPackageItem> | false)[] = [
     { title: t("image"), cell: (item) => <FoundImage item={item} /> },
     {
       title: t("package"),
@@ -53,6 +59,7 @@ export function PackageImages({ text }: { readonly text: string }): ReactNode {
         </div>
       ),
     },
+    runningColumn,
   ];
   return (
     <Section bare title={text} description={t("searchedImages", { images: count("searched") })}>

@@ -5,9 +5,12 @@ import { Lock, PackageSearch, Search, SearchX } from "lucide-react";
 import type { ReactNode } from "react";
 import { Link, useLocation, useSearchParams } from "react-router";
 import { useSession } from "../../api/session.ts";
+import { useListState } from "../../components/list-state.ts";
 import { PageHeader } from "../../components/page.tsx";
 import { EmptyState } from "../../components/states.tsx";
+import { Toolbar } from "../../components/toolbar.tsx";
 import { signInLink } from "../../links.ts";
+import { RunningFilter, RunningGaps } from "../running/running-filter.tsx";
 import { AffectedImages } from "./affected-images.tsx";
 import { ArtifactResults } from "./artifact-results.tsx";
 import { NameResults } from "./name-results.tsx";
@@ -62,6 +65,7 @@ export function SearchPage(): ReactNode {
 function Results({ query }: { readonly query: SearchQuery }): ReactNode {
   const t = useText();
   const here = useLocation();
+  const list = useListState();
   const { user, isAdmin } = useSession();
   if (query.text === "")
     return <EmptyState icon={Search} title={t("start")} hint={t("startHint")} />;
@@ -80,10 +84,18 @@ function Results({ query }: { readonly query: SearchQuery }): ReactNode {
     case "package":
     case "vulnerability":
       if (user !== null || isAdmin) {
-        return query.type === "package" ? (
-          <PackageImages text={query.text} />
-        ) : (
-          <AffectedImages id={query.text} />
+        return (
+          <div>
+            <Toolbar>
+              <RunningFilter list={list} />
+            </Toolbar>
+            <RunningGaps list={list} />
+            {query.type === "package" ? (
+              <PackageImages text={query.text} />
+            ) : (
+              <AffectedImages id={query.text} />
+            )}
+          </div>
         );
       }
       return (

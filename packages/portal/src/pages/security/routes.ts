@@ -16,6 +16,12 @@ export const securityRoutes: RouteObject[] = [
         lazy: async () => ({ Component: (await import("./admin/search.tsx")).SearchPage }),
       },
       {
+        path: "running",
+        lazy: async () => ({
+          Component: (await import("../running/running-page.tsx")).RunningList,
+        }),
+      },
+      {
         path: "scanning",
         lazy: async () => ({ Component: (await import("./admin/scan-all.tsx")).ScanAllPage }),
       },

@@ -1,11 +1,11 @@
 // The job queues, one per job type: their length, latency and paused state.
 
 import { ok, type Result } from "@sampan/env";
-import type { Reader, Store } from "@sampan/kv/txn";
+import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { type Actor, emitJobEvent } from "../events/actor.ts";
 import { type CommitFailure, runTransaction } from "../meta/outcome.ts";
 import { stopAll } from "./executions.ts";
-import { jobTasks, pausedQueues, waitingTasks } from "./records.store.ts";
+import { changeTask, jobTasks, pausedQueues, waitingTasks } from "./records.store.ts";
 
 /** The scheduler's queue. While it is paused, no schedule starts an execution. */
 export const schedulerQueue = "SCHEDULER";
@@ -27,6 +27,20 @@ export function setPaused(
     else pausedQueues.delete(transaction, kind);
     return ok(null);
   });
+}
+
+/** Makes a task that is due as old as the first in its queue, so that it runs right after that one. */
+export async function moveToFront(
+  transaction: Transaction,
+  id: number,
+  nowMs: number,
+): Promise<void> {
+  const task = await jobTasks.get(transaction, id);
+  if (task?.status !== "Pending" || task.dueMs > nowMs) return;
+  const queue = waitingTasks.range({ kind: task.kind });
+  const [first] = await waitingTasks.scanIds(transaction, queue, { limit: 1 });
+  if (first === undefined || first.dueMs >= task.dueMs) return;
+  await changeTask(transaction, task, { status: "Pending", dueMs: first.dueMs, updateMs: nowMs });
 }
 
 export interface Backlog {

@@ -2,7 +2,14 @@
 // damaged one is repaired. Each area's table-files.ts lists the files that declare tables. Cleanup,
 // `sampan store check` and `sampan store repair-record` are derived from the tables.
 
-import type { Key, Range, Reader, ScanOptions, Transaction } from "@sampan/kv/txn";
+import {
+  type Key,
+  type Range,
+  type Reader,
+  readKeysMax,
+  type ScanOptions,
+  type Transaction,
+} from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import type { ProjectName } from "../core/project-name.ts";
 import type { Lookup } from "./batch.ts";
@@ -135,8 +142,11 @@ export function table<Id, Value>(spec: TableSpec<Id, Value>): Table<Id, Value> {
   const key = (id: Id): Key => bytes(prefix + spec.key.encode(id));
   const idOf = (stored: Uint8Array): Id => spec.key.decode(new KeyReader(stored, prefix.length));
 
-  const storedMany = async (reader: Reader, ids: readonly Id[]) =>
-    ids.length === 0 ? [] : reader.getMany(ids.map(key));
+  async function storedMany(reader: Reader, ids: readonly Id[]): Promise<(Uint8Array | null)[]> {
+    if (ids.length <= readKeysMax) return ids.length === 0 ? [] : reader.getMany(ids.map(key));
+    const first = await storedMany(reader, ids.slice(0, readKeysMax));
+    return first.concat(await storedMany(reader, ids.slice(readKeysMax)));
+  }
 
   function readsWith<Found>(read: (stored: Uint8Array) => Found | null): TableReads<Id, Found> {
     const recordOf = (stored: Uint8Array | null) => (stored === null ? null : read(stored));

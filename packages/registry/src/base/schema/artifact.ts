@@ -5,6 +5,7 @@ import { time } from "./api.ts";
 import { labelSchema } from "./label.ts";
 import { lazyPullSchema } from "./lazy-pull.ts";
 import { modelSchema } from "./model.ts";
+import { runningSchema } from "./running.ts";
 import { sbomOverviewSchema } from "./sbom.ts";
 import { scanOverviewSchema } from "./scan.ts";
 
@@ -157,6 +158,8 @@ export const artifactSchema = {
     sbom_overview: sbomOverviewSchema,
     /** Only with `with_lazy_pull`, and only if the artifact has or is an eStargz copy, or was to get one. */
     lazy_pull: lazyPullSchema,
+    /** Only with `with_running` and a login, and only if any node reports its containers. */
+    running: runningSchema,
     /** Links to additions, such as the build history or a chart's values. */
     addition_links: {
       type: "object",

@@ -57,6 +57,7 @@ export * from "./role.ts";
 export * from "./roll-out-views.ts";
 export * from "./roll-outs.ts";
 export * from "./rule-matches.ts";
+export * from "./running.ts";
 export * from "./sbom.ts";
 export * from "./scan.ts";
 export * from "./scanner.ts";

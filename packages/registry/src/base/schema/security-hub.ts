@@ -2,6 +2,7 @@
 
 import type { XStatic } from "typebox/schema";
 import { time } from "./api.ts";
+import { runningSchema } from "./running.ts";
 
 const text = { type: "string" } as const;
 const integer = { type: "integer" } as const;
@@ -31,6 +32,8 @@ const dangerousArtifactSchema = {
     critical_cnt: integer,
     high_cnt: integer,
     medium_cnt: integer,
+    /** Only if any node reports its containers. */
+    running: runningSchema,
   },
 } as const;
 
@@ -61,7 +64,10 @@ export const securitySummarySchema = {
     scanned_cnt: integer,
     /** Scanned images that the advisory feed does not cover. Harbor lacks this field. */
     not_covered_cnt: integer,
+    /** With `running`, the running images that a repository has. Each platform counts. */
     total_artifact: integer,
+    /** With `running`, the running images that no repository has. Nothing is known about them. */
+    unknown_image_cnt: integer,
     dangerous_cves: { type: "array", items: dangerousCveSchema },
     dangerous_artifacts: { type: "array", items: dangerousArtifactSchema },
   },
@@ -91,6 +97,8 @@ export const vulnerabilityItemSchema = {
     digest: text,
     /** The tags of the image, and of the indexes that list it. */
     tags: texts,
+    /** Only if any node reports its containers. */
+    running: runningSchema,
     cve_id: text,
     severity: text,
     /** `fixed` if a fixed version exists, and otherwise `affected`. */
@@ -126,6 +134,8 @@ const packageItemSchema = {
     digest: text,
     /** The tags of the image, and of the indexes that list it. */
     tags: texts,
+    /** Only if any node reports its containers. */
+    running: runningSchema,
     package: text,
     version: text,
     /** The type in the package URL, such as `deb` or `maven`. */

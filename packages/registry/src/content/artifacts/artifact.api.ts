@@ -4,7 +4,7 @@ import type { IncomingHttpHeaders } from "node:http";
 import type { Snapshot } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import { mediaTypes } from "@sampan/oci/model";
-import { type Encoded, numberOf } from "../../access/index.ts";
+import { type Encoded, type Identity, numberOf } from "../../access/index.ts";
 import {
   type ApiArtifact,
   type ApiTag,
@@ -23,6 +23,7 @@ import { lazyPullStates } from "../lazy-pull/status.ts";
 import type { ListedManifest } from "../manifests/manifests.ts";
 import { readModelFormats } from "../manifests/model-formats.ts";
 import { readPullTimes } from "../pulls/pulls.store.ts";
+import { readRunning } from "../running/where.api.ts";
 import { listTimedTags, type TimedTag } from "../tags/tags.ts";
 import { accessoriesOf } from "./accessories/accessories.store.ts";
 import { apiAccessory } from "./accessories/accessory.api.ts";
@@ -49,6 +50,8 @@ export const artifactOptions = {
   with_sbom_overview: { type: "boolean", default: false },
   /** Not in Harbor. */
   with_lazy_pull: { type: "boolean", default: false },
+  /** Not in Harbor. */
+  with_running: { type: "boolean", default: false },
 } as const;
 
 export interface ArtifactOptions {
@@ -62,6 +65,7 @@ export interface ArtifactOptions {
   readonly with_scan_overview?: boolean;
   readonly with_sbom_overview?: boolean;
   readonly with_lazy_pull?: boolean;
+  readonly with_running?: boolean;
 }
 
 /** What scans, SBOMs and signatures say about an artifact. */
@@ -79,6 +83,7 @@ export type ReadAssessments = (
 
 export interface ArtifactReadContext {
   readonly reader: Snapshot;
+  readonly identity: Identity;
   readonly details: ArtifactDetailsReader;
   readonly readAssessments: ReadAssessments;
   readonly view: "list" | "single";
@@ -99,8 +104,8 @@ export async function artifactsJson(
   const { repository } = first;
   const withImmutable = options.with_immutable_status ?? false;
   const digests = sources.map(({ digest }) => digest);
-  const [formats, details, pulls, tags, labels, accessories, assessments, lazy] = await Promise.all(
-    [
+  const [formats, details, pulls, tags, labels, accessories, assessments, lazy, running] =
+    await Promise.all([
       readModelFormats(reader, sources),
       Promise.all(sources.map((source) => detailsReader.read(reader, source, view))),
       readPullTimes(reader, repository, digests),
@@ -109,8 +114,8 @@ export async function artifactsJson(
       options.with_accessory === false ? [] : accessoriesOf(reader, repository, digests),
       context.readAssessments(context, sources, options),
       options.with_lazy_pull === true ? lazyPullStates(reader, repository, digests) : [],
-    ],
-  );
+      options.with_running === true ? readRunning(reader, context.identity, sources) : [],
+    ]);
   const inherited = options.with_inherited_accessory
     ? await inheritedAccessories(reader, repository, digests)
     : [];
@@ -132,6 +137,7 @@ export async function artifactsJson(
       ...(inherited[index]?.length ? { inherited_accessories: inherited[index] } : {}),
       ...assessment?.fields,
       ...(lazyPull === undefined || lazyPull.status === "None" ? {} : { lazy_pull: lazyPull }),
+      ...(running[index] && { running: running[index] }),
     };
     const text = `${JSON.stringify(artifact).slice(0, -1)}${details[index] ?? ""}}`;
     return text as Encoded<ApiArtifact, string>;

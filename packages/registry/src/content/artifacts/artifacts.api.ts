@@ -121,7 +121,15 @@ export const artifactRoutes = [
         if (!source.ok) return source.error;
         const reportType = reportTypeOf(request.headers);
         const nowMs = context.env.clock.now();
-        const readContext = { ...deps, reader, view: "single", reportType, nowMs } as const;
+        const { identity } = request;
+        const readContext = {
+          ...deps,
+          reader,
+          identity,
+          view: "single",
+          reportType,
+          nowMs,
+        } as const;
         const [json = ""] = await artifactsJson(readContext, [source.value], request.query);
         return {
           status: 200,
@@ -229,7 +237,13 @@ async function pageReply(
 ): Promise<ListReply<ApiArtifact>> {
   const reportType = reportTypeOf(request.headers);
   const nowMs = context.env.clock.now();
-  const readContext = { ...deps, view: "list", reportType, nowMs } as const;
+  const readContext = {
+    ...deps,
+    identity: request.identity,
+    view: "list",
+    reportType,
+    nowMs,
+  } as const;
   const body = await jsonList(request, items, (batch) => batchJson(readContext, batch, request));
   return pagedReply(request.url, request.query, { total, body });
 }

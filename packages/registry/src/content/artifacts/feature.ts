@@ -7,6 +7,7 @@ import type { PullCheck } from "../distribution/pull-check.ts";
 import { createManifestKinds } from "../manifests/manifest-kinds.ts";
 import { createFormatCache } from "../manifests/model-formats.ts";
 import { createDeletionLoop } from "../repositories/repository-deletions.job.ts";
+import { whereRoutes } from "../running/where.api.ts";
 import { additionRoutes } from "./additions/additions.api.ts";
 import { createChartReader } from "./additions/chart.api.ts";
 import type { ReadAssessments } from "./artifact.api.ts";
@@ -62,6 +63,7 @@ export function createArtifactsFeature(
       ...withDeps({ ...deps, artifactContent }, copyRoutes),
       ...tagRoutes,
       ...withDeps({ checks: deps.checks, kinds: createManifestKinds(deps) }, [violationsRoute]),
+      ...whereRoutes,
       ...ruleMatchesRoutes,
       ...iconRoutes,
       ...withDeps(

@@ -43,6 +43,8 @@ export interface LayerList {
 
 export interface ScanAllProgress {
   readonly execution: number;
+  /** The running images come first. This is the `manifestKey` of the last one that was visited. */
+  readonly afterRunning?: string;
   /** The last manifest that was visited. */
   readonly after: ManifestOf | null;
   readonly isListed: boolean;

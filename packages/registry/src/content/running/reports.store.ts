@@ -16,6 +16,7 @@ import {
   type ReportedNode,
   reportedNodes,
   runningTotals,
+  startedDigests,
 } from "./tables.store.ts";
 
 /** A confirmation is written only if the stored one is older, so that most cost no write. */
@@ -29,8 +30,6 @@ export interface Applied {
   readonly resend: string[];
   /** The nodes whose reports would exceed `runningImagesMax`. They keep their earlier images. */
   readonly tooLarge: string[];
-  /** The digests that ran nowhere before. */
-  readonly started: Digest[];
 }
 
 interface Plan {
@@ -48,7 +47,7 @@ export async function applyReports(
   reports: readonly NodeReport[],
   nowMs: number,
 ): Promise<Result<Applied, CommitFailure>> {
-  const all: Applied = { resend: [], tooLarge: [], started: [] };
+  const all: Applied = { resend: [], tooLarge: [] };
   for (let done = 0; done < reports.length;) {
     const next = reports.slice(done, done + nodesTogetherMax);
     const step = await runTransaction<Applied & { count: number }, never>(
@@ -58,7 +57,6 @@ export async function applyReports(
     if (!step.ok) return step;
     all.resend.push(...step.value.resend);
     all.tooLarge.push(...step.value.tooLarge);
-    all.started.push(...step.value.started);
     done += step.value.count;
   }
   return ok(all);
@@ -170,5 +168,7 @@ async function write(
     else runningTotals.delete(transaction, digest);
   }
   const started = [...after].filter(([digest, { nodes }]) => nodes > 0 && !before.get(digest));
-  return { tooLarge, started: started.map(([digest]) => digest) };
+  if (started.length > 0)
+    startedDigests.put(transaction, transaction.startTs, { digests: started.map(([it]) => it) });
+  return { tooLarge };
 }

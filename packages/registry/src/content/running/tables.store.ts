@@ -2,7 +2,7 @@
 // images that this registry lacks.
 
 import type { Digest, RunningImage } from "@sampan/oci/model";
-import { digest, empty, fields, json, type Table, table, text } from "../../base/index.ts";
+import { digest, empty, fields, json, type Table, table, text, u64 } from "../../base/index.ts";
 
 export interface NodeId {
   /** Who reports the node. The registry takes it from the caller's identity, never from a report. */
@@ -69,4 +69,13 @@ export const runningTotals: Table<Digest, RunningTotals> = table({
     }
     return totals.nodes === 0 ? null : totals;
   },
+});
+
+/** The digests that ran nowhere before, by the transaction that added them. The scanner takes them from here. */
+export const startedDigests: Table<bigint, { readonly digests: readonly Digest[] }> = table({
+  prefix: ["running", 16],
+  key: u64,
+  value: json<{ readonly digests: readonly Digest[] }>(),
+  name: "the list of images that have started to run",
+  repair: "delete",
 });

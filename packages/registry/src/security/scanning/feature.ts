@@ -18,6 +18,7 @@ import { scanAllRoutes } from "./scans/scan-all.api.ts";
 import { createScanAllJob } from "./scans/scan-all.job.ts";
 import { createScanOnPush } from "./scans/scan-on-push.ts";
 import { startScan } from "./scans/scan-queue.ts";
+import { createScanRunningLoop } from "./scans/scan-running.job.ts";
 import { scanRoutes } from "./scans/scans.api.ts";
 import { createRecomputeLoop } from "./upgrade/recompute.job.ts";
 
@@ -76,6 +77,7 @@ export function createScanning(
       loops: [
         createRematchLoop(matching),
         createRecomputeLoop({ ...matching, builtIn, advisories }),
+        createScanRunningLoop(queue),
         createScanSweep(store),
       ],
       close: () => inventories.close(),

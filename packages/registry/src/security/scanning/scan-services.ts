@@ -60,6 +60,8 @@ export interface Reports {
   platform(reader: Reader, image: ManifestOf): Promise<ImagePlatform>;
   /** Lists the images that have a result. Indexes are omitted, because their images are listed. */
   page(reader: Reader, query: ScannedQuery): Promise<ScannedPage>;
+  /** Returns those of the manifests that are images with a result, in their order. */
+  among(reader: Reader, manifests: readonly ManifestOf[]): Promise<ScannedImage[]>;
   /**
    * Returns the runnable images of a manifest: itself, or the descendants of an index that the
    * repository has. The list is empty for a chart, a signature or an attestation.

@@ -10,10 +10,10 @@ import {
   remainingProjects,
   searchMsMax,
 } from "./paged-search.api.ts";
-import { findingsOf, scannedImages } from "./scanned-images.ts";
+import { findingsOf, scannedImages, sourceFor } from "./scanned-images.ts";
 import type { Match } from "./search.ts";
 import type { SecurityHubDeps } from "./security-hub.api.ts";
-import { apiItemsWithTags } from "./vulnerability-item.api.ts";
+import { apiItems } from "./vulnerability-item.api.ts";
 
 const affectedQuery = {
   type: "object",
@@ -39,7 +39,7 @@ export const affectedRoutes = [
 async function affected(
   context: Context,
   { identity, query, url }: ApiRequest<unknown, XStatic<typeof affectedQuery>>,
-  { source, limit }: SecurityHubDeps,
+  { source: all, limit }: SecurityHubDeps,
 ): Promise<ListReply<ApiVulnerabilityItem>> {
   const projects = await remainingProjects(context, identity, query);
   if (!projects.ok) return projects.error;
@@ -47,13 +47,16 @@ async function affected(
   const isId = (name: string) => name.toLowerCase() === id;
 
   return limit.run(async (signal) => {
+    const source = await sourceFor(all, query, signal);
     const { clock } = context.env;
     const deadlineMs = clock.monotonic() + searchMsMax;
     const matches: Match[] = [];
     const respond = async (last: ManifestOf | null): Promise<ListReply<ApiVulnerabilityItem>> => ({
       status: 200,
       headers: nextPageHeaders(url, last),
-      body: await read(context, (reader) => apiItemsWithTags(reader, matches)),
+      body: await read(context, (reader) =>
+        apiItems(reader, identity, matches, { withTags: true }),
+      ),
     });
     for (const { project, after } of projects.value) {
       for await (const image of scannedImages(source, project.name, after)) {

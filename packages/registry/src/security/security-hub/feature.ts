@@ -6,6 +6,7 @@ import { affectedRoutes } from "./affected.api.ts";
 import { exportRoutes } from "./export.api.ts";
 import { createExportCleanup, createExportJob } from "./export.job.ts";
 import { packageRoutes } from "./packages.api.ts";
+import { runningImageRoutes } from "./running.api.ts";
 import type { ScanSource } from "./scanned-images.ts";
 import { SearchLimit } from "./search-limit.api.ts";
 import { securityHubRoutes } from "./security-hub.api.ts";
@@ -17,7 +18,11 @@ export function createSecurityHubFeature(env: Env, source: ScanSource): Feature 
   return {
     routes: [
       ...withDeps({ source, limit: searches }, securityHubRoutes),
-      ...withDeps({ source, limit: lookups }, [...affectedRoutes, ...packageRoutes]),
+      ...withDeps({ source, limit: lookups }, [
+        ...affectedRoutes,
+        ...packageRoutes,
+        ...runningImageRoutes,
+      ]),
       ...exportRoutes,
     ],
     jobKinds: [createExportJob(source)],

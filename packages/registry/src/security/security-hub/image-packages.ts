@@ -4,7 +4,7 @@
 import type { Reader } from "@sampan/kv/txn";
 import { mediaTypes } from "@sampan/oci/model";
 import { type InstalledPackage, ScanError } from "@sampan/scanner/model";
-import { inProject, type ProjectName } from "../../base/index.ts";
+import { inProject, type ProjectName, snapshotPerRead } from "../../base/index.ts";
 import {
   describedManifests,
   isGenerated,
@@ -12,7 +12,7 @@ import {
   type ManifestOf,
   manifestLinks,
 } from "../../content/index.ts";
-import type { ScanSource } from "./scanned-images.ts";
+import { pagesOfOnly, type ScanSource } from "./scanned-images.ts";
 
 export type ImagePackages =
   | { readonly type: "not-an-image" | "not-scanned" | "external" }
@@ -29,20 +29,25 @@ export interface ListedManifest extends ManifestOf {
 
 const pageSize = 250;
 
-/** Returns the next manifests of the project. The list is empty at the end. */
-export async function listProjectManifests(
-  reader: Reader,
+/** Yields the manifests of the project that follow `after`. */
+export async function* projectManifests(
+  { store, only }: ScanSource,
   project: ProjectName,
   after: ManifestOf | null,
-): Promise<ListedManifest[]> {
+): AsyncGenerator<ListedManifest> {
+  if (only !== undefined) {
+    for (const page of pagesOfOnly(only, project, after))
+      yield* page.map((image) => ({ ...image, isIndex: false }));
+    return;
+  }
   const range = inProject(manifestLinks, project, after);
-  const rows = await describedManifests.scan(reader, range, { limit: pageSize });
-  return rows.map(({ id, value: { mediaType } }) => {
-    return {
+  const pages = describedManifests.pages(snapshotPerRead(store), range, { limit: pageSize });
+  for await (const page of pages) {
+    yield* page.map(({ id, value: { mediaType } }) => ({
       ...id,
       isIndex: mediaType === mediaTypes.ociIndex || mediaType === mediaTypes.dockerManifestList,
-    };
-  });
+    }));
+  }
 }
 
 export async function readImagePackages(

@@ -9,6 +9,7 @@ import {
   type ApiRequest,
   type Context,
   failed,
+  type Identity,
   read,
   route,
 } from "../../access/index.ts";
@@ -17,15 +18,16 @@ import {
   type ApiPackageSearch,
   packageSearchSchema,
 } from "../../base/index.ts";
-import type { ManifestOf } from "../../content/index.ts";
+import { type ManifestOf, readRunning } from "../../content/index.ts";
 import { tagsOfImage } from "./image-names.store.ts";
-import { listProjectManifests, readImagePackages } from "./image-packages.ts";
+import { projectManifests, readImagePackages } from "./image-packages.ts";
 import {
   nextPageHeaders,
   pagedSearchParameters,
   remainingProjects,
   searchMsMax,
 } from "./paged-search.api.ts";
+import { sourceFor } from "./scanned-images.ts";
 import type { SecurityHubDeps } from "./security-hub.api.ts";
 
 const packagesQuery = {
@@ -58,7 +60,7 @@ export const packageRoutes = [
 async function search(
   context: Context,
   { identity, query, url }: ApiRequest<unknown, XStatic<typeof packagesQuery>>,
-  { source, limit }: SecurityHubDeps,
+  { source: all, limit }: SecurityHubDeps,
 ): Promise<ApiReply<ApiPackageSearch>> {
   const projects = await remainingProjects(context, identity, query);
   if (!projects.ok) return projects.error;
@@ -67,6 +69,7 @@ async function search(
   if (!wanted.ok) return failed("bad-request", wanted.error);
 
   return limit.run(async (signal) => {
+    const source = await sourceFor(all, query, signal);
     const { clock } = context.env;
     const deadlineMs = clock.monotonic() + searchMsMax;
     const items: ApiPackageItem[] = [];
@@ -77,26 +80,24 @@ async function search(
       body: { items, images },
     });
     for (const { project, after } of projects.value) {
-      const list = (last: ManifestOf | null) =>
-        read(context, (reader) => listProjectManifests(reader, project.name, last));
-      for (let page = await list(after); page.length > 0; page = await list(page.at(-1) ?? null)) {
-        for (const image of page) {
-          // Pulls are served between two images.
-          await setImmediate();
-          signal.throwIfAborted();
-          if (!project.repositories.has(image.repository)) continue;
-          const found = await read(context, (it) => readImagePackages(it, source.reports, image));
-          if (found.type === "not-scanned") images.not_scanned += 1;
-          if (found.type === "external") images.external += 1;
-          if (found.type === "listed") {
-            images.searched += 1;
-            if (!found.isComplete) images.incomplete += 1;
-            const matches = findPackages(wanted.value, found.packages).slice(0, imageItemsMax);
-            items.push(...(await apiItems(context, project.id, image, matches)));
-          }
-          const isFull = items.length >= query.page_size;
-          if (isFull || clock.monotonic() >= deadlineMs) return respond(image);
+      for await (const image of projectManifests(source, project.name, after)) {
+        // Pulls are served between two images.
+        await setImmediate();
+        signal.throwIfAborted();
+        if (!project.repositories.has(image.repository)) continue;
+        const found = await read(context, (it) => readImagePackages(it, source.reports, image));
+        if (found.type === "not-scanned") images.not_scanned += 1;
+        if (found.type === "external") images.external += 1;
+        if (found.type === "listed") {
+          images.searched += 1;
+          if (!found.isComplete) images.incomplete += 1;
+          const matches = findPackages(wanted.value, found.packages).slice(0, imageItemsMax);
+          items.push(
+            ...(await apiItems(context, { identity, projectId: project.id }, image, matches)),
+          );
         }
+        const isFull = items.length >= query.page_size;
+        if (isFull || clock.monotonic() >= deadlineMs) return respond(image);
       }
     }
     return respond(null);
@@ -105,17 +106,20 @@ async function search(
 
 async function apiItems(
   context: Context,
-  projectId: number,
+  { identity, projectId }: { readonly identity: Identity; readonly projectId: number },
   image: ManifestOf,
   matches: readonly PackageMatch[],
 ): Promise<ApiPackageItem[]> {
   if (matches.length === 0) return [];
-  const tags = await read(context, (reader) => tagsOfImage(reader, image, tagsMax));
+  const [tags, [running]] = await read(context, (reader) =>
+    Promise.all([tagsOfImage(reader, image, tagsMax), readRunning(reader, identity, [image])]),
+  );
   return matches.map(({ package: pkg, isUncertain }) => ({
     project_id: projectId,
     repository_name: image.repository,
     digest: image.digest,
     tags,
+    ...(running && { running }),
     package: pkg.name,
     version: pkg.version,
     type: pkg.type,

@@ -22,6 +22,8 @@ import type { ManifestOf } from "../../content/index.ts";
 export const pagedSearchParameters = {
   /** The name of the only project to search. */
   project: { type: "string", maxLength: 255 },
+  /** Searches only the images that run. `GET /running/images` counts those that cannot be searched. */
+  running: { type: "boolean" },
   /** A page ends with the image that fills it, so it may have more items than this. */
   page_size: { type: "integer", minimum: 1, maximum: 100, default: 100 },
   /** The cursor from the Link header. */

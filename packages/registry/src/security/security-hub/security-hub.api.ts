@@ -1,11 +1,13 @@
 // Harbor's security summary and vulnerability search, which cover all projects.
 
+import type { Snapshot } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
 import {
   type ApiReply,
   type ApiRequest,
   type Context,
   failed,
+  type Identity,
   type ListReply,
   pagedReply,
   pageQuery,
@@ -23,14 +25,15 @@ import {
   securitySummarySchema,
   vulnerabilityItemSchema,
 } from "../../base/index.ts";
-import { countGenerated, manifestLinks } from "../../content/index.ts";
+import { countGenerated, manifestLinks, readRunning } from "../../content/index.ts";
 import type { ScannedImage } from "../scanning/scan-services.ts";
-import type { ScanSource } from "./scanned-images.ts";
+import { countRunning } from "./running-images.ts";
+import { type ScanSource, sourceFor } from "./scanned-images.ts";
 import { type Match, searchFindings } from "./search.ts";
 import type { SearchLimit } from "./search-limit.api.ts";
 import { parseSearch } from "./search-query.api.ts";
 import { countOf, summarizeAll } from "./summary.ts";
-import { apiItem, apiItemsWithTags } from "./vulnerability-item.api.ts";
+import { apiItems } from "./vulnerability-item.api.ts";
 
 export interface SecurityHubDeps {
   readonly source: ScanSource;
@@ -39,10 +42,13 @@ export interface SecurityHubDeps {
 
 const off = { type: "boolean", default: false } as const;
 
+/** Not in Harbor. Covers only the images that run. */
+const running = { type: "boolean" } as const;
+
 const summaryQuery = {
   type: "object",
   required: ["with_dangerous_cve", "with_dangerous_artifact"],
-  properties: { with_dangerous_cve: off, with_dangerous_artifact: off },
+  properties: { with_dangerous_cve: off, with_dangerous_artifact: off, running },
 } as const;
 
 const searchQuery = {
@@ -54,6 +60,7 @@ const searchQuery = {
     q: pageQuery.q,
     tune_count: off,
     with_tag: off,
+    running,
   },
 } as const;
 
@@ -81,17 +88,15 @@ export const securityHubRoutes = [
 
 function summary(
   context: Context,
-  { query }: ApiRequest<unknown, XStatic<typeof summaryQuery>>,
-  { source, limit }: SecurityHubDeps,
+  { query, identity }: ApiRequest<unknown, XStatic<typeof summaryQuery>>,
+  { source: stored, limit }: SecurityHubDeps,
 ): Promise<ApiReply<ApiSecuritySummary>> {
   return limit.run(async (signal) => {
+    const source = await sourceFor(stored, query, signal);
     const all = await summarizeAll(source, query.with_dangerous_cve, signal);
-    const [manifests, copies] = await read(context, (reader) =>
-      Promise.all([
-        reader.count(manifestLinks.range(), { skip: 0, limit: 0 }),
-        countGenerated(reader),
-      ]),
-    );
+    const totals = await (query.running === true
+      ? countRunning(source, context.env.clock.now(), signal)
+      : read(context, countStored));
     const count = (severity: string) => all.counts[severity] ?? 0;
     const body: ApiSecuritySummary = {
       critical_cnt: count("Critical"),
@@ -104,21 +109,30 @@ function summary(
       fixable_cnt: all.fixable,
       scanned_cnt: all.scanned,
       not_covered_cnt: all.notCovered,
-      total_artifact: Math.max(manifests.total - copies, 0),
+      ...totals,
     };
     if (query.with_dangerous_cve) body.dangerous_cves = [...all.cves];
     if (query.with_dangerous_artifact) {
       body.dangerous_artifacts = await Promise.all(
-        all.images.map((image) => dangerousArtifact(context, image)),
+        all.images.map((image) => dangerousArtifact(context, identity, image)),
       );
     }
     return reply(200, body);
   });
 }
 
-async function dangerousArtifact(context: Context, image: ScannedImage) {
+async function countStored(reader: Snapshot): Promise<{ total_artifact: number }> {
+  const [manifests, copies] = await Promise.all([
+    reader.count(manifestLinks.range(), { skip: 0, limit: 0 }),
+    countGenerated(reader),
+  ]);
+  return { total_artifact: Math.max(manifests.total - copies, 0) };
+}
+
+async function dangerousArtifact(context: Context, identity: Identity, image: ScannedImage) {
   const name = projectOf(image.repository);
   const project = name === null ? null : await read(context, (reader) => findProject(reader, name));
+  const [where] = await read(context, (reader) => readRunning(reader, identity, [image]));
   return {
     project_id: project?.id ?? 0,
     repository_name: image.repository,
@@ -126,23 +140,24 @@ async function dangerousArtifact(context: Context, image: ScannedImage) {
     critical_cnt: countOf(image, "Critical"),
     high_cnt: countOf(image, "High"),
     medium_cnt: countOf(image, "Medium"),
+    ...(where && { running: where }),
   };
 }
 
 async function search(
   context: Context,
-  { query, url }: ApiRequest<unknown, XStatic<typeof searchQuery>>,
-  { source, limit }: SecurityHubDeps,
+  { query, url, identity }: ApiRequest<unknown, XStatic<typeof searchQuery>>,
+  { source: stored, limit }: SecurityHubDeps,
 ): Promise<ListReply<ApiVulnerabilityItem>> {
   const parsed = parseSearch(query.q);
   if (!parsed.ok) return failed("bad-request", parsed.error);
   return limit.run(async (signal) => {
     const page = { skip: (query.page - 1) * query.page_size, limit: query.page_size };
+    const source = await sourceFor(stored, query, signal);
     const scan = () => searchFindings(source, parsed.value, signal);
     const { items, total } = await sortedPage(scan, byScore, page);
-    const body = query.with_tag
-      ? await read(context, (reader) => apiItemsWithTags(reader, items))
-      : items.map(apiItem);
+    const options = { withTags: query.with_tag };
+    const body = await read(context, (reader) => apiItems(reader, identity, items, options));
     const paged = pagedReply<ApiVulnerabilityItem>(url, query, { total, body });
     if (!query.tune_count || total <= tunedCountMax) return paged;
     return { ...paged, headers: { ...paged.headers, "X-Total-Count": "-1" } };

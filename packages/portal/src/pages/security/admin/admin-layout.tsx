@@ -9,6 +9,7 @@ import { useAdminText } from "../admin-messages.ts";
 const tabs = [
   "overview",
   "vulnerabilities",
+  "running",
   "scanning",
   "scanners",
   "allowlist",

@@ -7,9 +7,14 @@ import type { ReactNode } from "react";
 import { Link } from "react-router";
 import { useJson } from "../../../api/queries.ts";
 import { type Column, LocalTable } from "../../../components/data-table.tsx";
+import { useListState } from "../../../components/list-state.ts";
 import { Section, Stat } from "../../../components/page.tsx";
 import { EmptyState, Loaded } from "../../../components/states.tsx";
+import { Toolbar } from "../../../components/toolbar.tsx";
 import { SeverityIcon, useFormats } from "../../../components/values.tsx";
+import { useRunningText } from "../../running/messages.ts";
+import { useRunningColumn } from "../../running/running-column.tsx";
+import { RunningFilter, RunningGaps, runningIn } from "../../running/running-filter.tsx";
 import { useAdminText } from "../admin-messages.ts";
 import { useArtifactText } from "../artifact-messages.ts";
 import { type FindingSeverity, nonZeroCounts } from "../findings/findings.ts";
@@ -26,8 +31,10 @@ type DangerousImage = NonNullable<ApiSecuritySummary["dangerous_artifacts"]>[num
 
 export function OverviewPage(): ReactNode {
   const t = useAdminText();
+  const list = useListState();
+  const running = runningIn(list);
   const summary = useJson("GET /security/summary", {
-    query: { with_dangerous_cve: true, with_dangerous_artifact: true },
+    query: { with_dangerous_cve: true, with_dangerous_artifact: true, running },
   });
   const empty = (
     <Paper withBorder>
@@ -39,19 +46,36 @@ export function OverviewPage(): ReactNode {
     </Paper>
   );
   return (
-    <Loaded query={summary}>
-      {(data) => (data.scanned_cnt === 0 ? empty : <Overview summary={data} />)}
-    </Loaded>
+    <>
+      <Toolbar>
+        <RunningFilter list={list} />
+      </Toolbar>
+      <RunningGaps list={list} />
+      <Loaded query={summary}>
+        {(data) => (data.scanned_cnt === 0 && !running ? empty : <Overview summary={data} />)}
+      </Loaded>
+    </>
   );
+}
+
+/** The search keeps the overview's filter. */
+function useSearchLink(): typeof searchLink {
+  const running = runningIn(useListState());
+  return (filters) => searchLink(running ? { ...filters, running: "true" } : filters);
 }
 
 function Overview({ summary }: { summary: ApiSecuritySummary }): ReactNode {
   const t = useAdminText();
   const artifactText = useArtifactText();
+  const runningText = useRunningText();
+  const isRunning = runningIn(useListState());
+  const runningColumn = useRunningColumn(isRunning && summary.dangerous_artifacts);
+  const linkTo = useSearchLink();
   const { number } = useFormats();
+  const total = number(summary.total_artifact);
   const percent = Math.round((100 * summary.fixable_cnt) / Math.max(1, summary.total_vuls));
   const empty = <EmptyState icon={SearchX} title={t("nothingFound")} />;
-  const imageColumns: Column<DangerousImage>[] = [
+  const imageColumns: (Column<DangerousImage> | false)[] = [
     {
       title: t("image"),
       cell: (row) => <ImageLink repository={row.repository_name} digest={row.digest} />,
@@ -65,18 +89,14 @@ function Overview({ summary }: { summary: ApiSecuritySummary }): ReactNode {
         />
       ),
     },
+    runningColumn,
   ];
   const cveColumns: Column<ApiDangerousCve>[] = [
     {
       title: artifactText("vulnerability"),
       cell: (row) => (
         <>
-          <Anchor
-            component={Link}
-            to={searchLink({ search: row.cve_id })}
-            fw={500}
-            title={row.desc}
-          >
+          <Anchor component={Link} to={linkTo({ search: row.cve_id })} fw={500} title={row.desc}>
             {row.cve_id}
           </Anchor>
           <Text size="xs" c="dimmed" lineClamp={1} className="wrap-anywhere">
@@ -107,7 +127,7 @@ function Overview({ summary }: { summary: ApiSecuritySummary }): ReactNode {
         <Stat
           label={t("scanned")}
           value={number(summary.scanned_cnt)}
-          hint={t("scannedHint", { total: number(summary.total_artifact) })}
+          hint={isRunning ? runningText("ofRunning", { total }) : t("scannedHint", { total })}
         />
         <Stat
           label={t("notCovered")}
@@ -148,6 +168,7 @@ function shadeOf(severity: FindingSeverity): string {
 function SeverityChart({ summary }: { summary: ApiSecuritySummary }): ReactNode {
   const t = useAdminText();
   const nameOf = useSeverityName();
+  const linkTo = useSearchLink();
   const { number } = useFormats();
   const counts = nonZeroCounts({
     Critical: summary.critical_cnt,
@@ -164,7 +185,7 @@ function SeverityChart({ summary }: { summary: ApiSecuritySummary }): ReactNode 
         {counts.map(([severity, count]) => (
           <Group key={severity} wrap="nowrap" gap="xs">
             <SeverityIcon severity={severity} />
-            <Anchor component={Link} to={searchLink({ severity })} w={76}>
+            <Anchor component={Link} to={linkTo({ severity })} w={76}>
               {nameOf(severity)}
             </Anchor>
             <Progress

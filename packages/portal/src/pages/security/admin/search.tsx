@@ -15,6 +15,8 @@ import {
 } from "../../../components/list-state.ts";
 import { EmptyState } from "../../../components/states.tsx";
 import { Toolbar } from "../../../components/toolbar.tsx";
+import { useRunningColumn } from "../../running/running-column.tsx";
+import { RunningFilter, RunningGaps, runningIn } from "../../running/running-filter.tsx";
 import { useAdminText } from "../admin-messages.ts";
 import { useArtifactText } from "../artifact-messages.ts";
 import { ExportButton } from "../findings/export-dialog.tsx";
@@ -46,9 +48,16 @@ export function SearchPage(): ReactNode {
   const artifactText = useArtifactText();
   const list = useListState();
   const findings = usePage("GET /security/vul", {
-    query: { page: list.page, page_size: pageSize, q: filterOf(list), with_tag: true },
+    query: {
+      page: list.page,
+      page_size: pageSize,
+      q: filterOf(list),
+      with_tag: true,
+      running: runningIn(list),
+    },
   });
-  const columns: Column<ApiVulnerabilityItem>[] = [
+  const runningColumn = useRunningColumn(findings.data?.rows);
+  const columns: (Column<ApiVulnerabilityItem> | false)[] = [
     {
       title: artifactText("vulnerability"),
       cell: (row) => (
@@ -80,6 +89,7 @@ export function SearchPage(): ReactNode {
       title: artifactText("severity"),
       cell: (row) => <FindingSeverityBadge severity={row.severity} />,
     },
+    runningColumn,
     {
       title: artifactText("score"),
       align: "right",
@@ -115,7 +125,9 @@ export function SearchPage(): ReactNode {
         <TextFilter list={list} name="package" label={artifactText("package")} />
         <TextFilter list={list} name="repository" label={t("repository")} />
         <FindingFilters list={list} />
+        <RunningFilter list={list} />
       </Toolbar>
+      <RunningGaps list={list} />
       <DataTable
         label={t("vulnerabilities")}
         query={findings}

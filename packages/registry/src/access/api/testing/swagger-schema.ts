@@ -14,7 +14,9 @@ const retentionCounts = [
 
 /** Sampan's extra fields in Harbor's objects. Harbor's generated clients ignore unknown fields. */
 const ownFields: Readonly<Record<string, readonly string[]>> = {
-  Artifact: ["lazy_pull", "model"],
+  Artifact: ["lazy_pull", "model", "running"],
+  DangerousArtifact: ["running"],
+  VulnerabilityItem: ["running"],
   ConfigurationsResponse: [
     "trash_retention",
     "trash_min_age",
@@ -70,7 +72,7 @@ const ownFields: Readonly<Record<string, readonly string[]>> = {
   RobotPermission: ["repositories"],
   SBOMOverview: ["error", "cyclonedx_digest"],
   NativeReportSummary: ["coverage", "error"],
-  SecuritySummary: ["not_covered_cnt"],
+  SecuritySummary: ["not_covered_cnt", "unknown_image_cnt"],
   WebhookTargetObject: ["has_auth_header", "has_secret", "backlog", "dropped", "last_error"],
   UserResp: ["auth_source", "disabled", "imported_from", "second_factor"],
   // The older audit log format is a subset of the newer one.

@@ -126,7 +126,8 @@ async function list(
       query.with_immutable_status === true ? await readImmutableTags(reader, repository) : null;
     const reportType = reportTypeOf(request.headers);
     const nowMs = context.env.clock.now();
-    const readContext = { ...deps, reader, view: "list", reportType, nowMs } as const;
+    const { identity } = request;
+    const readContext = { ...deps, reader, identity, view: "list", reportType, nowMs } as const;
     const body = await jsonList(request, items, async (tags) => {
       const artifacts = await artifactsOfTags(reader, repository, tags);
       const sources = artifacts.map((artifact) => ({ ...artifact, projectId }));

@@ -20,6 +20,7 @@ import {
   type LayerList,
   layerLists,
   type ManifestOf,
+  runningHolders,
   type ScanRecord,
   type ScanResult,
   scanRecords,
@@ -76,7 +77,7 @@ export async function rematch(deps: RematchDeps, signal: AbortSignal): Promise<n
     scanRecords.pages(snapshotPerRead(store), scanRecords.range(), { limit: pageRecords, signal });
   let images = 0;
   const changesAt = createChangeReader();
-  for await (const page of pages()) {
+  for await (const page of runningFirst(store, pages(), signal)) {
     const updates = await withSnapshot(store, (reader) => matchPage(deps, reader, page, changesAt));
     await storeUpdates(store, updates);
     images += updates.length;
@@ -99,6 +100,22 @@ export async function rematch(deps: RematchDeps, signal: AbortSignal): Promise<n
   const ms = Math.round(env.clock.monotonic() - startMs);
   if (images > 0) env.log.info("scan summaries updated", { revision: target, images, ms });
   return images;
+}
+
+/** The running images come twice, but their records are current the second time. */
+async function* runningFirst(
+  store: Store,
+  all: AsyncIterable<Row<ManifestOf, ScanRecord>[]>,
+  signal: AbortSignal,
+): AsyncGenerator<Row<ManifestOf, ScanRecord>[]> {
+  for await (const page of runningHolders(store, signal)) {
+    for (const rest = page.flatMap((each) => each.images); rest.length > 0;) {
+      const images = rest.splice(0, pageRecords);
+      const records = await withSnapshot(store, (reader) => scanRecords.getMany(reader, images));
+      yield images.flatMap((id, at) => (records[at] ? { id, value: records[at] } : []));
+    }
+  }
+  yield* all;
 }
 
 async function commit<T>(store: Store, body: (transaction: Transaction) => Promise<T>): Promise<T> {

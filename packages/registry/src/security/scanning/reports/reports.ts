@@ -10,15 +10,16 @@ import {
   externalFindings,
   layerLists,
   type ManifestOf,
+  type ScanRecord,
   scanRecords,
 } from "../../../content/index.ts";
 import { readFeedRevision } from "../../advisories/advisories.store.ts";
 import { gapsOf, gapsOfScan, reasonsAt } from "../coverage/gaps.core.ts";
 import type { Inventories } from "../matching/inventories.ts";
 import type { Matcher } from "../matching/matcher.ts";
-import type { Report, Reports } from "../scan-services.ts";
+import type { Report, Reports, ScannedImage } from "../scan-services.ts";
 import { findRunnableImages } from "../scans/runnable-images.store.ts";
-import { readScans, scanOf, withTaskStatus } from "../scans/scan-status.ts";
+import { readCurrentRecords, readScans, scanOf, withTaskStatus } from "../scans/scan-status.ts";
 import { readPlatform } from "./image-platform.ts";
 
 export interface ReportsDeps {
@@ -89,30 +90,39 @@ export function createReports({ content, inventories, matcher }: ReportsDeps): R
       const range = Buffer.compare(start, all.start) > 0 ? { ...all, start } : all;
       const entries = await reader.scan(range, { limit });
       const stored = entries.map(({ value }) => readable(value, scanRecords.decode));
-      const records = await withTaskStatus(reader, stored);
       const manifests = entries.map(({ key }) => scanRecords.idOf(key));
-      const images = manifests.flatMap((manifest, index) => {
-        const record = records[index];
-        if (record?.type !== "image" || record.result === null) return [];
-        return [{ ...manifest, scan: { ...scanOf(record), result: record.result } }];
-      });
+      const images = withResults(manifests, await withTaskStatus(reader, stored));
       return { images, next: manifests[limit - 1] ?? null };
     },
+    among: async (reader, manifests) =>
+      withResults(manifests, await readCurrentRecords(reader, manifests)),
   };
+}
+
+function withResults(
+  manifests: readonly ManifestOf[],
+  records: readonly (ScanRecord | null)[],
+): ScannedImage[] {
+  return manifests.flatMap((manifest, index) => {
+    const record = records[index];
+    if (record?.type !== "image" || record.result === null) return [];
+    return [{ ...manifest, scan: { ...scanOf(record), result: record.result } }];
+  });
 }
 
 /** For features that only count: `notCovered` of a listed image has every gap that is open now. */
 export function withOpenGaps(reports: Reports, clock: Clock): Reports {
+  function withGaps({ scan, ...image }: ScannedImage): ScannedImage {
+    const notCovered = reasonsAt(gapsOf(scan.result.summary), clock.now());
+    const summary = { ...scan.result.summary, notCovered };
+    return { ...image, scan: { ...scan, result: { ...scan.result, summary } } };
+  }
   return {
     ...reports,
+    among: async (reader, manifests) => (await reports.among(reader, manifests)).map(withGaps),
     async page(reader, query) {
       const page = await reports.page(reader, query);
-      const images = page.images.map(({ scan, ...image }) => {
-        const notCovered = reasonsAt(gapsOf(scan.result.summary), clock.now());
-        const summary = { ...scan.result.summary, notCovered };
-        return { ...image, scan: { ...scan, result: { ...scan.result, summary } } };
-      });
-      return { ...page, images };
+      return { ...page, images: page.images.map(withGaps) };
     },
   };
 }

@@ -1,5 +1,5 @@
-// Scans all artifacts. The job walks the manifests in key order and keeps a bounded number of scans
-// in the queue, so that a scan on push never waits behind the whole registry. Its position is
+// Scans all artifacts. The job walks the running images, and then all manifests in key order. It keeps a
+// bounded number of scans in the queue, so that a scan on push never waits behind the whole registry. Its position is
 // stored with each scan that it queues, so it resumes after a restart. The same job gives their first scan to
 // the older images of a project that starts to block.
 
@@ -31,7 +31,9 @@ import {
 import {
   type ImageScanRecord,
   isChild,
+  listRunningImages,
   type ManifestOf,
+  manifestKey,
   manifestLinks,
   type ScanAllProgress,
   type ScanStatus,
@@ -156,11 +158,15 @@ export function createScanAllJob(deps: QueueDeps): JobKind {
     async run({ log, execution: id }, _parameters, signal) {
       const execution = await withSnapshot(store, (reader) => jobExecutions.get(reader, id));
       if (execution === null) return;
+      const images = await listRunningImages(store, signal);
+      const project = projectIn(execution);
+      const own = images.filter((it) => project === null || projectOf(it.repository) === project);
+      const running = new Map(own.map((image) => [manifestKey(image), image]));
       for (;;) {
         signal.throwIfAborted();
         const stepped = await runTransaction<Step, never>(store, async (transaction, attempt) => {
           await lineUpForJobNumbers(transaction, attempt);
-          return ok(await step(deps, transaction, execution));
+          return ok(await step(deps, transaction, execution, running));
         });
         if (!stepped.ok) throw new IoError("io", `cannot queue scans: ${stepped.error.code}`);
         const { progress, refusals } = stepped.value;
@@ -186,6 +192,7 @@ async function step(
   deps: QueueDeps,
   transaction: Transaction,
   execution: Execution,
+  running: ReadonlyMap<string, ManifestOf>,
 ): Promise<Step> {
   const before = await findProgress(transaction, execution.id);
   const records = await readCurrentRecords(transaction, before.outstanding);
@@ -201,7 +208,15 @@ async function step(
   const refusals: string[] = [];
   const limit = before.isListed ? 0 : outstandingMax - outstanding.length;
   const page = { project: projectIn(execution), after: before.after, limit };
-  const manifests = limit > 0 ? await listManifests(transaction, page) : [];
+  const first = running
+    .entries()
+    .take(before.after === null && limit > 0 ? running.size : 0)
+    .filter(([key]) => key > (before.afterRunning ?? ""))
+    .take(Math.max(limit, 0))
+    .map(([, image]) => image)
+    .toArray();
+  const isRunning = first.length > 0;
+  const manifests = isRunning || limit <= 0 ? first : await listManifests(transaction, page);
   if (limit > 0 && manifests.length === 0) progress.isListed = true;
   const isFirstOnly = execution.vendor.id === firstScansVendor.id;
   const skip = (record: ImageScanRecord | null): boolean =>
@@ -209,18 +224,23 @@ async function step(
     isUnfinished(record);
   for (const manifest of manifests) {
     if (outstanding.length >= outstandingMax) break;
-    progress.after = manifest;
+    if (isRunning) progress.afterRunning = manifestKey(manifest);
+    else progress.after = manifest;
     const { repository } = manifest;
     const project = projectOf(repository);
     if (isFirstOnly && (project === null || !(await needsFirstScans(transaction, project))))
       continue;
     // A child is scanned with its index.
-    if (await isChild(transaction, manifest)) continue;
+    if (!isRunning && (await isChild(transaction, manifest))) continue;
     const request = { ...manifest, trigger: execution.trigger };
     const queued = await queueScan(deps, transaction, request, skip);
     if (queued.ok) {
       if (isFirstOnly && !queued.value.isNew) continue;
-      outstanding.push(...queued.value.images.map((digest) => ({ repository, digest })));
+      const images = queued.value.images.map((digest) => ({ repository, digest }));
+      // The running images have been counted already.
+      const isCounted = (image: ManifestOf) =>
+        running.has(manifestKey(image)) && manifestKey(image) <= (progress.afterRunning ?? "");
+      outstanding.push(...images.filter((image) => isRunning || !isCounted(image)));
     } else if (queued.error.code === "scanner-unavailable") {
       refusals.push(`skipped ${repository}@${manifest.digest}: ${queued.error.message}`);
     }

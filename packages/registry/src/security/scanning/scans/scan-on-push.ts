@@ -1,7 +1,7 @@
 // Scans what is pushed or copied into a project that has `auto_scan`. An image that already has a
 // result is not scanned again when it gets another tag. In any project, an index of scanned images
-// gets an overview, and a restored image is scanned again if it had a result. If such a project also blocks,
-// a change of its settings or of the minimums scans the images that it had before.
+// gets an overview, an image that already runs is scanned, and so is a restored image that had a result.
+// If a project with `auto_scan` also blocks, a change of its settings or of the minimums scans the images that it had before.
 
 import type { Reader } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
@@ -16,6 +16,7 @@ import {
   type ImageScanRecord,
   type ManifestOf,
   manifestOutlines,
+  runningTotals,
   scanRecords,
 } from "../../../content/index.ts";
 import { indexesOf } from "../../vulnerability-policy/exemptions.ts";
@@ -41,7 +42,8 @@ export function createScanOnPush(deps: QueueDeps): EventConsumer {
         const { repository, digest } = event;
         const isEnabled = enabled.get(repository) ?? (await scansOnPush(transaction, repository));
         enabled.set(repository, isEnabled);
-        if (!isEnabled && event.restored?.wasScanned !== true) {
+        const isWanted = isEnabled || event.restored?.wasScanned === true;
+        if (!isWanted && !(await runningTotals.has(transaction, digest))) {
           const index = { repository, digest };
           if (await hasScannedChild(transaction, index))
             await summarizeIndex(deps, transaction, index);

@@ -1,0 +1,167 @@
+// Tells where an artifact runs. A user who may read the artifact gets counts, and names need `running:list`.
+
+import type { Reader } from "@sampan/kv/txn";
+import { type Digest, parseDigest, type RepositoryName } from "@sampan/oci/model";
+import {
+  type ApiReply,
+  type ApiRequest,
+  type Context,
+  failed,
+  type Identity,
+  type PageQuery,
+  pagedReply,
+  pageOf,
+  pageQuery,
+  type ReachableProject,
+  reachableProjects,
+  read,
+  route,
+  subjectIn,
+  unauthorized,
+} from "../../access/index.ts";
+import {
+  type ApiRunning,
+  type ApiRunningNodes,
+  isoTime,
+  mayInSystem,
+  pathParams,
+  projectOf,
+  runningNodesSchema,
+} from "../../base/index.ts";
+import {
+  type ArtifactParams,
+  artifactAt,
+  artifactParams,
+  artifactPath,
+} from "../artifacts/path-params.api.ts";
+import type { ManifestOf } from "../manifests/manifest-records.ts";
+import { findHolders } from "./holders.store.ts";
+import { countNodes, isReported, listNodes } from "./nodes.store.ts";
+import { runningDigestsOf, runningDigestsOfMany } from "./running.store.ts";
+
+const nodeNamesMax = 10;
+
+export async function maySeeNodes(reader: Reader, identity: Identity): Promise<boolean> {
+  return mayInSystem(await subjectIn(reader, identity, null), "running:list");
+}
+
+/** `digests` are those under which the inventory has one artifact. */
+export async function apiRunning(
+  reader: Reader,
+  digests: readonly Digest[],
+  { withNames }: { readonly withNames: boolean },
+): Promise<ApiRunning> {
+  const [counts, nodes] = await Promise.all([
+    countNodes(reader, digests),
+    withNames ? listNodes(reader, digests, nodeNamesMax) : null,
+  ]);
+  return nodes === null ? counts : { ...counts, node_names: nodes.map(({ name }) => name) };
+}
+
+/**
+ * Returns the totals of each manifest, whose reads share their round trips. The list is empty for a visitor,
+ * and if no node reports, because zero would then read as "it does not run".
+ */
+export async function readRunning(
+  reader: Reader,
+  identity: Identity,
+  manifests: readonly ManifestOf[],
+): Promise<ApiRunning[]> {
+  if (identity.type === "anonymous" || !(await isReported(reader))) return [];
+  const [all, withNames] = await Promise.all([
+    runningDigestsOfMany(reader, manifests),
+    maySeeNodes(reader, identity),
+  ]);
+  return Promise.all(all.map((digests) => apiRunning(reader, digests, { withNames })));
+}
+
+/** Returns a test for the repositories that the caller reaches in any of the projects. */
+export function repositoryTest(
+  projects: readonly ReachableProject[],
+): (repository: RepositoryName) => boolean {
+  const byName = new Map<string | null, ReachableProject>(projects.map((it) => [it.name, it]));
+  return (repository) => byName.get(projectOf(repository))?.repositories.has(repository) ?? false;
+}
+
+const nodesQuery = {
+  type: "object",
+  required: ["page", "page_size"],
+  properties: { page: pageQuery.page, page_size: pageQuery.page_size },
+} as const;
+
+export const whereRoutes = [
+  route({
+    operation: "sampanGetArtifactRunning",
+    method: "GET",
+    path: `${artifactPath}/running`,
+    access: { project: "artifact:read" },
+    schema: { params: artifactParams, query: nodesQuery, reply: runningNodesSchema },
+    handle: ofArtifact,
+  }),
+  route({
+    operation: "sampanGetDigestRunning",
+    method: "GET",
+    path: "/api/v2.0/running/images/:digest",
+    access: { system: "running:list" },
+    schema: {
+      params: pathParams({ digest: { type: "string", maxLength: 255 } }),
+      query: nodesQuery,
+      reply: runningNodesSchema,
+    },
+    handle: ofDigest,
+  }),
+];
+
+async function ofArtifact(
+  context: Context,
+  request: ApiRequest<ArtifactParams, PageQuery>,
+): Promise<ApiReply<ApiRunningNodes>> {
+  if (request.identity.type === "anonymous") return unauthorized("authentication required");
+  return read(context, async (reader) => {
+    const source = await artifactAt(reader, request);
+    if (!source.ok) return source.error;
+    return nodesReply(reader, request, await runningDigestsOf(reader, source.value));
+  });
+}
+
+/** It is for an image that no repository has, but also accepts one that the caller may read. */
+async function ofDigest(
+  context: Context,
+  request: ApiRequest<{ readonly digest: string }, PageQuery>,
+): Promise<ApiReply<ApiRunningNodes>> {
+  const digest = parseDigest(request.params.digest);
+  if (!digest.ok) return failed("bad-request", "invalid digest: expected sha256: and 64 digits");
+  return read(context, async (reader) => {
+    const artifacts = (await findHolders(reader, [digest.value]))[0]?.artifacts ?? [];
+    if (artifacts.length === 0) return nodesReply(reader, request, [digest.value]);
+    const mayRead = repositoryTest(
+      await reachableProjects(reader, request.identity, ["artifact:read"]),
+    );
+    const artifact = artifacts.find(({ repository }) => mayRead(repository));
+    if (artifact !== undefined)
+      return nodesReply(reader, request, await runningDigestsOf(reader, artifact));
+    return failed("forbidden", `you lack the permission artifact:read for ${digest.value}`);
+  });
+}
+
+async function nodesReply(
+  reader: Reader,
+  { identity, url, query }: ApiRequest<unknown, PageQuery>,
+  digests: readonly Digest[],
+): Promise<ApiReply<ApiRunningNodes>> {
+  if (!(await maySeeNodes(reader, identity)))
+    return { status: 200, body: await countNodes(reader, digests) };
+  const nodes = await listNodes(reader, digests);
+  const items = pageOf(nodes, query).map((node) => ({
+    source: node.source,
+    node: node.node,
+    name: node.name,
+    image: node.image,
+    containers: node.count,
+    container_names: [...node.containers],
+    confirmed_time: isoTime(node.confirmedMs),
+  }));
+  const containers = nodes.reduce((sum, { count }) => sum + count, 0);
+  const paged = pagedReply(url, query, { total: nodes.length, body: [] });
+  return { ...paged, body: { nodes: nodes.length, containers, items } };
+}
