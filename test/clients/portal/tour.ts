@@ -100,6 +100,7 @@ async function administrationStops({ api }: DemoSite): Promise<Stop[]> {
     ["/admin/security/scanning", "PyPI"],
     ["/admin/security/scanners", "Built in"],
     ["/admin/security/allowlist", "The allowlist is empty"],
+    ["/admin/security/blocks", "No image is blocked"],
     ["/admin/security/signers", "platform-key"],
     ["/admin/users", "developer@example.com"],
     ["/admin/groups", "No groups"],

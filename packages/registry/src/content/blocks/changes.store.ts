@@ -58,7 +58,8 @@ export function whyFull(list: readonly Block[], changes: readonly BlockChange[])
     if (isLifted(change)) after.delete(keyOf(change.block));
     else after.set(keyOf(change.block), change.block);
   }
-  const total = (all: Iterable<Block>): number => [...all].reduce((sum, each) => sum + weightOf(each), 0);
+  const total = (all: Iterable<Block>): number =>
+    [...all].reduce((sum, each) => sum + weightOf(each), 0);
   const kind = isOwn ? "blocks" : "blocks from other registries";
   if (after.size > Math.max(blocksMax / 2, before.length))
     return `the registry has ${blocksMax / 2} ${kind}`;

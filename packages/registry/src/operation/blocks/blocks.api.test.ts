@@ -5,7 +5,7 @@ import { type Api, check, codeOf } from "../../access/api/testing/api-world.ts";
 import { auditEntries } from "../../access/api/testing/audit-entries.ts";
 import { basic } from "../../access/auth/testing/auth-world.ts";
 import { withSnapshot } from "../../base/index.ts";
-import { blocksMax, reasonToRefuse } from "../../content/index.ts";
+import { blocksMax, type Call, createBlockGate, reasonToRefuse } from "../../content/index.ts";
 import { readPages } from "../../remote/blocks/pages.store.ts";
 
 const blocks = "/api/v2.0/system/blocks";
@@ -18,7 +18,12 @@ const refuses = ({ store }: Api, repository: string, n: number) =>
     async (at) => (await reasonToRefuse(at, repository, { digest: digestOf(n) })) !== null,
   );
 
-function offer(api: Api, authorization: string, numbers: number[], { project = "team", ...more }: Record<string, string> = {}) {
+function offer(
+  api: Api,
+  authorization: string,
+  numbers: number[],
+  { project = "team", ...more }: Record<string, string> = {},
+) {
   const sent = numbers.map((n) => ({
     digest: digestOf(n),
     reason: "x",
@@ -82,7 +87,8 @@ check("a list travels in pages, and a full one keeps room for own blocks", async
   const offerFrom = (from: number) =>
     offer(
       api,
-      robot, Array.from({ length: 200 }, (_, at) => from + at + 1),
+      robot,
+      Array.from({ length: 200 }, (_, at) => from + at + 1),
       {
         after: digestOf(from),
         until: digestOf(from + 200),
@@ -99,3 +105,19 @@ check("a list travels in pages, and a full one keeps room for own blocks", async
   equal((await offer(api, robot, [])).status, 200);
   equal((await api.call(`GET ${blocks}`)).json.length, 1);
 });
+
+check(
+  "only an administrator examines a blocked image, and a fresh list costs no read",
+  async (api) => {
+    await block(api, digestOf(1));
+    const gate = createBlockGate(api.env, api);
+    await gate.refresh();
+    equal(gate.refresh(), null);
+    const request = { method: "GET", headers: { "sampan-examine": "true" } };
+    for (const admin of [true, false]) {
+      const identity = { type: "user", name: "ann", id: 9, admin };
+      const call = { request, identity, repository: "team/app" } as unknown as Call;
+      equal((await gate.check({}, call, { digest: digestOf(1) })) === null, admin);
+    }
+  },
+);

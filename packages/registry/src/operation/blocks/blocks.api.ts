@@ -21,6 +21,7 @@ import {
   type BlobStore,
   blockRequestSchema,
   blockSchema,
+  ignoreUnreadable,
   isStoreFailure,
   pathParams,
   runTransaction,
@@ -28,9 +29,11 @@ import {
 import {
   addBlock,
   type Block,
+  type CounterRecord,
   findBlockTarget,
   liftBlock,
   listBlocks,
+  listRunning,
   reasonOf,
 } from "../../content/index.ts";
 import { saveBlocks } from "../../recovery/index.ts";
@@ -66,7 +69,8 @@ export const blockRoutes = [
         const { error } = added;
         return "message" in error ? failed(error.code, error.message) : commitFailed(error);
       }
-      const warnings = [...target.value.warnings, ...(await save(context, deps))];
+      const more = await Promise.all([save(context, deps), warnOfOlderRegistries(context)]);
+      const warnings = [...target.value.warnings, ...more.flat()];
       return reply(201, { ...apiBlock(added.value), warnings });
     },
   }),
@@ -130,6 +134,14 @@ async function save({ env, store, auth }: Context, { blobs }: BlockDeps): Promis
   const cause = (await waitAtMost(env, saveMsMax, saving)) ?? "the blob store is slow";
   if (cause === "") return [];
   return [`the block applies, but would not survive a restore of the metadata yet: ${cause}`];
+}
+
+async function warnOfOlderRegistries({ env, store }: Context): Promise<string[]> {
+  const isOlder = ({ version }: CounterRecord): boolean => version === undefined;
+  const older = await listRunning(env, store, isOlder).catch(ignoreUnreadable);
+  return older?.length
+    ? ["registries of release 0.6.0 run on this store, and serve the image until they are upgraded"]
+    : [];
 }
 
 function apiBlock(block: Block): ApiBlock {
