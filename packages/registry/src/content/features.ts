@@ -13,9 +13,9 @@ import type { LabelDeps } from "./labels/labels.api.ts";
 import { createLazyPullFeature } from "./lazy-pull/feature.ts";
 import type { ReconversionDeps } from "./lazy-pull/reconversion.ts";
 import { createQuotasFeature } from "./quotas/feature.ts";
+import { createProtectionFeature } from "./running/protection-feature.ts";
 import { type ReporterTokenDeps, withReporterToken } from "./running/reporter-token.ts";
 import { reportRoutes } from "./running/reports.api.ts";
-import { createProtectionFeature } from "./running/protection-feature.ts";
 import { createTagHistoryFeature } from "./tag-history/feature.ts";
 import { createTrashFeature } from "./trash/feature.ts";
 

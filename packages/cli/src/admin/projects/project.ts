@@ -257,24 +257,18 @@ const remove = verb<DeleteOptions>({
     const undo = undoWithin(call, answer, { needsAdministrator: true });
     const what = count === 1 ? "1 repository" : `${count} repositories`;
     const params = { project: name };
-    const inUse = server.ask("GET /projects/:project/in-use", { params });
-    if (call.options.permanent) {
-      const inBin = server.ask("GET /projects/:project/trash/in-use", { params });
-      await confirmDeletion(
-        call,
-        `${name}, its ${what} and its recycle bin will be deleted.${undo.notice}`,
-        { running: await runningLines(inUse, inBin) },
-      );
-    } else {
-      await confirmDeletion(
-        call,
-        `${name} has ${what}, whose images will be deleted.${undo.notice}`,
-        {
-          running: await runningLines(inUse),
-          isNeeded: count > 0,
-        },
-      );
-    }
+    const { permanent = false } = call.options;
+    const ask = (bin: "" | "/trash") =>
+      server.ask(`GET /projects/:project${bin}/in-use`, { params });
+    // Harbor reports no period, and has neither route.
+    const asked = period === undefined ? [] : [ask(""), ...(permanent ? [ask("/trash")] : [])];
+    const loss = permanent
+      ? `${name}, its ${what} and its recycle bin will be deleted.`
+      : `${name} has ${what}, whose images will be deleted.`;
+    await confirmDeletion(call, loss + undo.notice, {
+      running: await runningLines(...asked),
+      isNeeded: permanent || count > 0,
+    });
     if (count > 0) await refuseImmutable(server, name);
     // The servers that report a period also delete the contents themselves.
     const recursive = count > 0 && period !== undefined;
