@@ -60,10 +60,10 @@ async function prepare({ folder, atEnd, isShortRun = false }: Bench): Promise<re
     modelFlow,
     ...operationFlows,
     healthFlow,
-    // The images that it reports could no longer be deleted without a question.
-    runningFlow,
     // It evicts the node west-1, which earlier flows need.
     actionsFlow,
+    // It blocks an image, which earlier flows pull.
+    runningFlow,
   ];
   return [
     ...checks.map((check) => inNewTab({ ...demo, browser }, check)),

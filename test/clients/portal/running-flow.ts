@@ -1,10 +1,10 @@
 // Goes from a vulnerability to the nodes that run it, and blocks the image.
 
-import { equal, ok } from "node:assert/strict";
+import { equal, match } from "node:assert/strict";
 import { audit } from "./axe.ts";
 import { markupNode, reportRunning } from "./demo/running.ts";
 import { password } from "./demo/site.ts";
-import { button, heading, link, type TabCheck, tableRow } from "./fixture.ts";
+import { button, heading, link, openDialog, submit, type TabCheck, tableRow } from "./fixture.ts";
 
 const flaw = "SAMPLE-1001";
 
@@ -16,6 +16,8 @@ export const runningFlow: TabCheck = {
     await page.goto(`/search?q=${flaw}&running=true`);
     await page.getByText("No affected images found").waitFor();
     const vulnerable = await reportRunning(site);
+    await page.reload();
+    await tableRow(page, "2.3.0").filter({ hasText: markupNode }).waitFor();
 
     await page.goto("/admin/security");
     await page.getByRole("checkbox", { name: "Only running images" }).click();
@@ -31,8 +33,15 @@ export const runningFlow: TabCheck = {
     await button(nodes, "Page 2").click();
     await nodes.getByText("worker-24", { exact: true }).waitFor();
     await audit(tab);
-    // BLOCK
-    ok(vulnerable);
+    const dialog = await openDialog(page, "Block image");
+    await dialog.getByRole("textbox", { name: "Reason" }).fill(flaw);
+    await submit(dialog, "Block");
+    const login = Buffer.from(`admin:${password}`).toString("base64");
+    const pull = await fetch(`${site.url}/v2/shop/storefront/manifests/${vulnerable}`, {
+      headers: { authorization: `Basic ${login}` },
+    });
+    equal(pull.status, 451);
+    match(await pull.text(), new RegExp(flaw));
 
     await page.goto("/admin/security/running");
     await tableRow(page, "docker.io/library/redis:7")

@@ -435,16 +435,6 @@ export {
   listDeletions,
   withReleasedQuota,
 } from "./repositories/repository-removal.ts";
-export { inUseReply, runningInTrash } from "./running/in-use.api.ts";
-export { isEntryProtected, listRunningIn } from "./running/in-use.store.ts";
-export { awaitInventory } from "./running/listening.job.ts";
-export { isCatchingUp } from "./running/listening.store.ts";
-export {
-  explainProtection,
-  findProtection,
-  findProtections,
-  type Protection,
-} from "./running/protection.store.ts";
 export {
   findHolders,
   type Holders,
@@ -452,7 +442,17 @@ export {
   manifestKey,
   runningHolders,
 } from "./running/holders.store.ts";
+export { inUseReply, runningInTrash } from "./running/in-use.api.ts";
+export { isEntryProtected, listRunningIn } from "./running/in-use.store.ts";
+export { awaitInventory } from "./running/listening.job.ts";
+export { isCatchingUp } from "./running/listening.store.ts";
 export { isReported } from "./running/nodes.store.ts";
+export {
+  explainProtection,
+  findProtection,
+  findProtections,
+  type Protection,
+} from "./running/protection.store.ts";
 export { applyReports } from "./running/reports.store.ts";
 export {
   formsOf,

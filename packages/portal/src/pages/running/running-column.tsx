@@ -1,11 +1,15 @@
 // The column that shows where the images of a list run. Its link opens their nodes, and a way to block them.
 
-import { Anchor, Group, Stack, Text } from "@mantine/core";
+import { Anchor, Button, Group, Stack, Text } from "@mantine/core";
 import type { ApiRunning } from "@sampan/registry/schema";
+import { Ban } from "lucide-react";
 import { type ReactNode, useState } from "react";
+import { useSession } from "../../api/session.ts";
 import type { Column } from "../../components/data-table.tsx";
 import { Dialog } from "../../components/dialogs.tsx";
 import { useListState } from "../../components/list-state.ts";
+import { BlockDialog } from "../blocks/block-dialog.tsx";
+import { useText as useBlockText } from "../blocks/messages.ts";
 import { useRunningText } from "./messages.ts";
 import { useNodeCount } from "./running-badge.tsx";
 import { RunningNodes, type RunningTarget } from "./running-nodes.tsx";
@@ -57,17 +61,31 @@ function NodesDialog({
   ...target
 }: RunningTarget & { readonly onClose: () => void }): ReactNode {
   const t = useRunningText();
+  const blockText = useBlockText();
+  const { isAdmin } = useSession();
+  const [isBlocking, setBlocking] = useState(false);
   // The page is not stored in the URL, because the next dialog must start with its first.
   const [page, setPage] = useState(1);
   const list = { ...useListState({ prefix: "nodes-" }), page };
+  const image = target.repository ? `${target.repository}@${target.digest}` : target.digest;
+  if (isBlocking) return <BlockDialog image={image} onClose={onClose} />;
   return (
     <Dialog title={t("whereTitle")} size="xl" onClose={onClose}>
       <Stack gap="sm">
         <Group justify="space-between" wrap="nowrap" align="flex-start">
           <Text size="sm" className="wrap-anywhere">
-            {target.repository && `${target.repository}@`}
-            {target.digest}
+            {image}
           </Text>
+          {isAdmin && (
+            <Button
+              variant="default"
+              flex="none"
+              leftSection={<Ban size={15} />}
+              onClick={() => setBlocking(true)}
+            >
+              {blockText("blockImage")}
+            </Button>
+          )}
         </Group>
         <RunningNodes {...target} list={{ ...list, set: (to) => setPage(Number(to["page"])) }} />
       </Stack>
