@@ -2,7 +2,7 @@
 // follows every supernode without a lease, because applying a report twice changes nothing.
 
 import { type Env, IoError } from "@sampan/env";
-import { Mutex } from "@sampan/env/async";
+import { Mutex, unlessAborted } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Store } from "@sampan/kv/txn";
 import type { AgentReport } from "@sampan/oci/model";
@@ -44,11 +44,11 @@ export function followSupernodes(env: Env, store: Store, feeds: readonly FeedRea
       effects: "none",
       everyMs: pollMs,
       async run(signal) {
-        const page = await feed.changes(cursor);
+        const page = await unlessAborted(feed.changes(cursor), signal);
         if (page === null) return undefined;
         let needed: readonly string[] = await apply(page.reports);
         while (needed.length > 0) {
-          const lists = signal.aborted ? null : await feed.lists(needed);
+          const lists = await unlessAborted(feed.lists(needed), signal);
           if (lists === null) return undefined;
           await apply(lists.reports);
           needed = lists.rest;

@@ -1,10 +1,10 @@
 // Lists the containers of one of containerd's namespaces, such as those of ctr and nerdctl. A comment gives
 // the field numbers of each message.
 
-import { computeDigest, type Digest, parseDigest } from "@sampan/oci/model";
+import { computeDigest, type Digest } from "@sampan/oci/model";
 import { listUnpackedImages } from "../containerd-images.ts";
 import { encode, type Message, unlessStatus } from "../grpc.ts";
-import type { KnownContainer, Send } from "./known-containers.ts";
+import { type KnownContainer, type Send, validDigests } from "./known-containers.ts";
 
 const stopped = 3;
 
@@ -48,10 +48,13 @@ export async function listTasks(
 
 export async function listStoredImages(send: Send): Promise<Digest[]> {
   const images = (await send("containerd.services.images.v1.Images/List")).messages(1);
-  return images.flatMap((image) => {
-    const digest = parseDigest(targetOf(image));
-    return digest.ok ? digest.value : [];
-  });
+  return validDigests(images.map(targetOf));
+}
+
+/** Returns the digest of the image with this name, if there is one. */
+export async function findImage(send: Send, name: string): Promise<Digest[]> {
+  const image = await get(send, "images.v1.Images/Get", name);
+  return validDigests(image === null ? [] : [targetOf(image)]);
 }
 
 async function describe(
@@ -68,10 +71,7 @@ async function describe(
   if (before?.created === created || before?.namespace === "") return before;
   const pod = ["namespace", "name"].flatMap((key) => labels.get(`io.kubernetes.pod.${key}`) ?? []);
   const name = pod.length > 0 ? [...pod, "POD"].join("/") : (labels.get("nerdctl/name") ?? id);
-  const digests = (await digestsOf(send, record)).flatMap((text) => {
-    const digest = parseDigest(text);
-    return digest.ok ? digest.value : [];
-  });
+  const digests = validDigests(await digestsOf(send, record));
   // No registry has a manifest with this digest, so the image is listed as unknown.
   if (digests.length === 0) digests.push(computeDigest(Buffer.from(image)));
   return { namespace, id, created, name, image, digests };

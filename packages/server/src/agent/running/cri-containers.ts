@@ -1,9 +1,10 @@
 // Lists the containers of pods through the Container Runtime Interface (CRI). A comment gives the field
 // numbers of each message.
 
-import { computeDigest, type Digest, parseDigest } from "@sampan/oci/model";
-import { encode, type Message } from "../grpc.ts";
-import type { KnownContainer, Send } from "./known-containers.ts";
+import { computeDigest, type Digest } from "@sampan/oci/model";
+import { encode, type Message, unlessStatus } from "../grpc.ts";
+import { findImage } from "./containerd-tasks.ts";
+import { type KnownContainer, type Send, validDigests } from "./known-containers.ts";
 
 const exited = 2;
 const sandboxReady = 0;
@@ -55,9 +56,10 @@ async function imageOf(
   const image = [...given, ...tags, ...pinned][0] ?? reference;
   const digests = digestsIn([...given, reference, ...pinned]).slice(0, digestsMax);
   if (digests.length > 0) return { image, digests };
-  // No registry has a manifest with the image's ID, so the image is listed as unknown.
-  const id = parseDigest(reference);
-  return { image, digests: [id.ok ? id.value : computeDigest(Buffer.from(reference))] };
+  // CRI has no digest of an image that ctr or nerdctl has pulled, but containerd names it by its ID too.
+  const [found] = (await unlessStatus("unimplemented", findImage(send, reference))) ?? [];
+  // No registry has a manifest with the substitute, so the image is listed as unknown.
+  return { image, digests: [found ?? computeDigest(Buffer.from(reference))] };
 }
 
 export async function listPodImages(send: Send): Promise<Digest[]> {
@@ -66,6 +68,5 @@ export async function listPodImages(send: Send): Promise<Digest[]> {
 }
 
 function digestsIn(references: readonly string[]): Digest[] {
-  const parsed = references.map((reference) => parseDigest(reference.split("@")[1] ?? ""));
-  return [...new Set(parsed.flatMap((digest) => (digest.ok ? digest.value : [])))];
+  return validDigests(references.map((reference) => reference.split("@")[1] ?? ""));
 }

@@ -19,14 +19,19 @@ export interface KnownContainer {
 /** Calls a method of the runtime. Throws an IoError. */
 export type Send = (method: string, request?: Buffer) => Promise<Message>;
 
+/** Leaves out repeated digests, and texts that are none. */
+export function validDigests(texts: readonly string[]): Digest[] {
+  const parsed = [...new Set(texts)].map((each) => parseDigest(each));
+  return parsed.flatMap((digest) => (digest.ok ? digest.value : []));
+}
+
 export const knownContainersFile: StateFile<readonly KnownContainer[]> = {
   name: "running-containers.json",
   description: "the images of the running containers",
   empty: [],
   check: (containers) =>
     containers.map(({ created, digests, id, image, name, namespace }) => {
-      if (!digests.every((digest) => parseDigest(digest).ok))
-        throw new Error("a digest is malformed");
+      if (validDigests(digests).length !== digests.length) throw new Error("a digest is malformed");
       const names = { name: text(name), image: text(image) };
       return { namespace: text(namespace), id: text(id), created, ...names, digests };
     }),
