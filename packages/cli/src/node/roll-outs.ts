@@ -41,6 +41,7 @@ const reasons: Readonly<Record<RollOutReason, string>> = {
   corrupt: "a layer did not match its digest",
   unavailable: "neither its peers nor the origin supplied a layer",
   "had-layers": "it already had every layer",
+  "in-runtime": "its container runtime has the image",
   lazy: "it reads the layers on demand",
   preheated: "it is preheated",
 };

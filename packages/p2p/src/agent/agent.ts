@@ -51,7 +51,7 @@ import { type PulledNameStore, PulledNames } from "./mirror/pulled-names.ts";
 import { createAgentLoader } from "./preheat/loader.ts";
 import { type ContainerRuntime, RuntimePulls } from "./preheat/runtime-pulls.ts";
 import { withPullReports } from "./pulls/preheats.ts";
-import { Pulls } from "./pulls/pulls.ts";
+import { Pulls, type PullsDeps } from "./pulls/pulls.ts";
 import { PassedBytes } from "./ranges/passed-bytes.ts";
 import { type ListRuntime, RunningReporter } from "./running/running-reporter.ts";
 import type { KnownNodeStore } from "./standby/neighbours.ts";
@@ -113,6 +113,8 @@ export interface AgentDeps {
   readonly unsentPulls?: UnsentPulls | undefined;
   /** Keeps the registries of pulled names for the next start. */
   readonly pulledNames?: PulledNameStore | undefined;
+  /** Keeps the finished pulls for the next start. */
+  readonly savedPulls?: PullsDeps["savedPulls"];
   readonly mountKey?: MountKeyStore | undefined;
   readonly removeCached?: RemoveCached | undefined;
   /** Without it, every layer is downloaded whole. */
@@ -184,7 +186,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   const reports = new PublicReports(env.clock, records.publicContent, supernodes);
   const tags = new TagReports(env.clock, { ...records, supernodes });
   const later = { downloads: () => downloads, overdueMs: () => manifests.overdueMs() };
-  const observed = { ...later, store, links, source: routes.source };
+  const observed = { ...later, store, links, source: routes.source, savedPulls: deps.savedPulls };
   const { condition, counted, pulls } = createReporters(env, observed, options.version);
   const source = condition.counting(withProofs(counted, records));
   const downloads: Downloads = new Downloads(env, {
@@ -243,7 +245,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   const running = deps.listRuntime && new RunningReporter(env, { list: deps.listRuntime, links });
   let grace: Timer | null = null;
   const follow = (): void => {
-    for (const part of [sharing, condition, reports, tags, pulls, running]) part?.announce();
+    for (const part of [sharing, condition, reports, tags, running, pulls]) part?.announce();
     grace?.cancel();
     if (hasSupernode()) downloads.setHasSupernode(true);
     else grace = env.clock.timer(supernodeGraceMs, () => downloads.setHasSupernode(false));
@@ -276,19 +278,14 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
     },
     loginMaxAgeOf: (link) => logins.maxAgeOf(link),
     downloads: () => downloads,
-    release: (digest) => releaseForRemoval(downloads, pulls, digest),
+    release: (digest) => downloads.release(digest),
     received: () => passed.addedTo(downloads.received()),
     condition: () => condition.current(),
   };
 }
 
-function releaseForRemoval(downloads: Downloads, pulls: Pulls, digest: Digest): boolean {
-  const isReleased = downloads.release(digest);
-  if (isReleased) pulls.removed(digest);
-  return isReleased;
-}
-
-interface Observed extends Omit<ConditionDeps, "swarmBytes"> {
+interface Observed extends Omit<ConditionDeps, "swarmBytes">, Pick<PullsDeps, "savedPulls"> {
+  readonly store: PieceStore;
   readonly downloads: () => Downloads;
   readonly source: Source;
 }

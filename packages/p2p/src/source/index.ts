@@ -16,7 +16,7 @@ export {
 } from "./public-record-files.ts";
 export type { UnsentPulls } from "./pull-reports.ts";
 export { askForReferrers } from "./referrers.ts";
-export { isListed, isLoopbackName, type Upstream } from "./registry-location.ts";
+export { canonicalName, isListed, isLoopbackName, type Upstream } from "./registry-location.ts";
 export {
   createRegistrySource,
   type RegistrySource,

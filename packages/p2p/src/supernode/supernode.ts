@@ -288,13 +288,16 @@ export function createSupernode(
 /** Creates the records of traffic and roll-outs. `counted` has the sources whose reads they count. */
 function createRecords(env: Env, deps: SupernodeDeps) {
   const { clock } = env;
-  const running = new RunningLists(env, { onStored: () => undefined });
+  const running: RunningLists = new RunningLists(env, {
+    onStored: (link, before) => rollOuts.storedChanged(link, before),
+  });
   const activity = new Activity(clock);
   const receipts = new Receipts(clock, deps.signer);
   const rollOuts = new RollOuts(clock, {
     receipts,
     agents: () => activity.links(),
     isConnected: (node) => activity.isConnected(node),
+    storedOn: (link) => running.storedOn(link),
   });
   const countBlob = (digest: Digest, bytes: number): void => {
     activity.readFromOrigin(bytes);

@@ -99,7 +99,8 @@ export type RollOutMessage =
   | { readonly type: "preheat-tag"; readonly image: PulledImage };
 
 export const pullManifestsMax = 16;
-export const receipt = bytes(32);
+export const receiptBytes = 32;
+export const receipt = bytes(receiptBytes);
 
 function oneOf<Name extends string>(names: readonly Name[]): Field<Name> {
   return {

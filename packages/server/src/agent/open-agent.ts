@@ -10,6 +10,7 @@ import {
   type ListRuntime,
   type MountKeyStore,
   openPulledNames,
+  openSavedPulls,
   RuntimeStore,
   type UpstreamListStore,
 } from "@sampan/p2p/agent";
@@ -83,6 +84,10 @@ export async function openAgent(
   const { pieces, publicContent } = cache;
   const pulledNames = await openPulledNames(env.log, directory);
   closers.add("registries of pulled names", () => pulledNames.flush());
+  const savedPulls = parts.isTemporary
+    ? undefined
+    : await openSavedPulls(env.log, dirname(directory));
+  closers.add("finished pulls", async () => await savedPulls?.flush());
   const runtimeStore =
     config.contentStore === null
       ? undefined
@@ -138,6 +143,7 @@ export async function openAgent(
       runtime,
       listRuntime: parts.listRuntime,
       pulledNames,
+      savedPulls,
       unsentPulls: cache.unsentPulls,
       removeCached: cache.removeCached,
       loadCodec: cache.loadCodec,

@@ -232,13 +232,24 @@ test("items are listed, and removed from running nodes", async (context) => {
   deepEqual(
     items.map(({ bytes, names, type }) => [type, bytes, names]),
     [
-      ["blob", config.length, [name]],
+      ["blob", config.length, [name, `${name}:v1`]],
       ["manifest", manifest.length, [name, `${name}:v1`]],
     ],
   );
   equal(value(await remove("supernode", "all")).removed.length, 3);
   deepEqual(value(await listCache(cluster.at("supernode"))), []);
   deepEqual(await pull("again", [layerPath]), [200]);
+});
+
+test("a private image's layer is listed with its names, also after a restart", async (context) => {
+  const cluster = await createCluster(context);
+  await cluster.supernode();
+  await (await cluster.agent("a"))("private");
+  await cluster.stopAll();
+  await cluster.agent("a");
+  const name = `${cluster.registry}/private`;
+  const items = value(await listCache(cluster.at("a")));
+  deepEqual(items.find(({ bytes }) => bytes === layer.length)?.names, [name, `${name}:v1`]);
 });
 
 test("removing a layer removes the deltas from it and to it", async (context) => {

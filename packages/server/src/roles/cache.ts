@@ -1,12 +1,13 @@
 // Lists and removes the cached items of an agent or supernode through its data directory. The node
 // may be running.
 
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { err, errorCode, errorMessage, ok, type Result } from "@sampan/env";
 import type { Digest } from "@sampan/oci/model";
+import { readPulledNames, readSavedPulls } from "@sampan/p2p/agent";
 import { readInventory } from "@sampan/p2p/pieces";
-import { readPrivateRecords, readPublicRecords } from "@sampan/p2p/source";
+import { canonicalName, readPrivateRecords, readPublicRecords } from "@sampan/p2p/source";
 import { isFileId, parseDeltaId } from "@sampan/p2p/wire";
 import { pendingRemovals, requestRemoval } from "../cache/removals.ts";
 import { readFormat } from "../data-directory/data-directory.ts";
@@ -23,7 +24,7 @@ export interface CacheItem {
   readonly complete: boolean;
   /** An RFC 3339 time. */
   readonly lastUsed: string;
-  /** The public repositories and tags that the item is known under, or the two layers of a delta. */
+  /** The repositories and tags that the item is known under, or the two layers of a delta. */
   readonly names: string[];
 }
 
@@ -94,10 +95,18 @@ async function readItems(cache: string): Promise<CacheItem[]> {
     const lastUsed = new Date(confirmedMs).toISOString();
     items.set(digest, { digest, type, bytes, complete: true, lastUsed, names: [] });
   }
-  for (const { digest, reference, repository, type } of records) {
-    const name = type === "tag" ? `${repository}:${reference}` : repository;
-    const names = items.get(digest)?.names;
+  const addName = (digest: string, name: string): void => {
+    const names = items.get(digest as Digest)?.names;
     if (names?.includes(name) === false) names.push(name);
+  };
+  for (const { digest, reference, repository, type } of records)
+    addName(digest, type === "tag" ? `${repository}:${reference}` : repository);
+  // Private images have no records by default, but an agent has the names of its pulls.
+  for (const { blobs, ...origin } of await readPulledNames(cache))
+    for (const digest of blobs) addName(digest, canonicalName(origin));
+  for (const { blobs, image } of await readSavedPulls(dirname(cache))) {
+    const name = canonicalName(image) + (image.tag === "" ? "" : `:${image.tag}`);
+    for (const { digest } of blobs) addName(digest, name);
   }
   for (const { names } of items.values()) names.sort();
   return [...items.values()].sort((a, b) => Date.parse(b.lastUsed) - Date.parse(a.lastUsed));

@@ -12,7 +12,12 @@ import { BoundedCache } from "@sampan/env/cache";
 import { type Digest, parseManifest } from "@sampan/oci/model";
 import { LoginGrants, type StoredVerdict } from "../../source/login-grants.ts";
 import { openVerdicts } from "../../source/public-record-files.ts";
-import { openRecordFiles, type RecordFormat, type RecordStore } from "../../source/record-files.ts";
+import {
+  openRecordFiles,
+  type RecordFormat,
+  type RecordStore,
+  readRecordFiles,
+} from "../../source/record-files.ts";
 import { canonicalName, upstreamHost } from "../../source/registry-location.ts";
 import type { Caller, FoundManifest } from "../../source/source.ts";
 import type { BlobRequest } from "../../wire/messages.ts";
@@ -157,6 +162,12 @@ export async function openPulledNames(
   const names = await openRecordFiles(log, join(cache, "names"), nameFormat);
   const logins = await openVerdicts(log, join(cache, "name-logins"));
   return { names, logins, flush: () => names.flush().then(() => logins.flush()) };
+}
+
+/** Returns the repositories that runtimes have pulled from. It changes nothing, so the agent may be running. */
+export async function readPulledNames(cache: string): Promise<Origin[]> {
+  const files = await Array.fromAsync(readRecordFiles(join(cache, "names"), nameFormat));
+  return files.flatMap(({ record }) => record?.origins ?? []);
 }
 
 const nameFormat: RecordFormat<PulledName> = {

@@ -29,6 +29,7 @@ export class PullReporter {
   readonly #links: () => readonly Link[];
   /** The latest report to each supernode, by its address. */
   readonly #sent = new WeakMap<Pull, Map<string, Sent>>();
+  readonly #withdrawn = new WeakMap<Pull, WeakSet<Link>>();
 
   /** `links` returns the open links to supernodes. */
   constructor(clock: Clock, links: () => readonly Link[]) {
@@ -94,11 +95,12 @@ export class PullReporter {
     return isCurrent;
   }
 
-  /** If a supernode that received a report is disconnected, a later call sends it the withdrawal. */
+  /** Any supernode may have a report from before the agent's start. A later call reaches new links. */
   #withdraw(pull: Pull): void {
+    const notified = this.#withdrawn.getOrInsertComputed(pull, () => new WeakSet());
     for (const link of this.#links()) {
-      if (this.#sent.get(pull)?.delete(rendezvousName(link)))
-        link.send({ type: "pull-withdrawn", image: pull.image });
+      if (!notified.has(link)) link.send({ type: "pull-withdrawn", image: pull.image });
+      notified.add(link);
     }
   }
 }

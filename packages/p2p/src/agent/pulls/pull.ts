@@ -11,6 +11,7 @@ import {
   type PullState,
   pullManifestsMax,
 } from "../../wire/roll-out-messages.ts";
+import type { SavedPull } from "./saved-pulls.ts";
 
 /** `tool` is any other client of the mirror, which may only be inspecting the image. */
 export type PullClient = "runtime" | "tool" | "preheat";
@@ -79,6 +80,42 @@ export class Pull {
     this.image = image;
   }
 
+  /** Its traffic is not restored, because a supernode has counted that. `nowMs` is on the wall clock. */
+  static restore(saved: SavedPull, now: number, nowMs: number): Pull {
+    const pull = new Pull(saved.image);
+    for (const { config, digest, layers } of saved.platforms)
+      pull.#platforms.set(digest, { config, layers, isUsed: true });
+    for (const { bytes, digest, isRequested } of saved.blobs) {
+      const isWhole = saved.cause !== "lazy";
+      const state = isRequested ? (isWhole ? "complete" : "partial") : "unrequested";
+      pull.#blobs.set(digest, { ...newBlob(bytes), state });
+    }
+    pull.#startedAt = now - Math.max(nowMs - saved.startedMs, saved.durationMs);
+    pull.#activeAt = pull.#startedAt + saved.durationMs;
+    pull.#hasRuntime = saved.hasRuntime;
+    pull.#isPreheat = saved.cause === "preheated";
+    pull.#end("done", saved.cause);
+    return pull;
+  }
+
+  /** Returns null unless the pull is done. */
+  toSaved(now: number, nowMs: number): SavedPull | null {
+    if (this.state !== "done") return null;
+    return {
+      image: this.image,
+      cause: this.#cause,
+      hasRuntime: this.#hasRuntime,
+      startedMs: Math.round(nowMs - (now - this.#startedAt)),
+      durationMs: Math.round(this.#activeAt - this.#startedAt),
+      platforms: [...this.#platforms].flatMap(([digest, { config, isUsed, layers }]) =>
+        isUsed ? { digest, config, layers } : [],
+      ),
+      blobs: [...this.#blobs].map(([digest, { bytes, state }]) => {
+        return { digest, bytes, isRequested: state !== "unrequested" };
+      }),
+    };
+  }
+
   get manifests(): Digest[] {
     return [...this.#platforms].flatMap(([digest, { isUsed }]) => (isUsed ? digest : []));
   }
@@ -90,6 +127,11 @@ export class Pull {
   /** True if a container runtime has the image, and not only the agent's cache. */
   get isPulled(): boolean {
     return this.state === "done" && !this.#isPreheat;
+  }
+
+  /** True if only the agent's cache has the image. */
+  get isOnlyCached(): boolean {
+    return this.state === "done" && this.#isPreheat && !this.#hasRuntime;
   }
 
   addManifest(digest: Digest, { config, layers }: ImageBlobs, client: PullClient): void {
@@ -111,10 +153,11 @@ export class Pull {
     this.#end("done", "had-layers");
   }
 
-  /** Undoes a finished pull if the node had it only in the cache, which has lost this blob. */
-  withdrawIfItNeeds(digest: Digest): void {
-    const state = this.#blobs.get(digest)?.state ?? "unrequested";
-    if (this.state !== "done" || this.#hasRuntime || state === "unrequested") return;
+  /** Undoes a preheat if the cache has lost one of its layers. Small blobs are not stored there. */
+  withdrawUnlessIn(cached: ReadonlySet<Digest>): void {
+    const isLost = ([digest, { bytes, state }]: [Digest, Blob]): boolean =>
+      state !== "unrequested" && bytes > inlineBytesMax && !cached.has(digest);
+    if (!this.isOnlyCached || ![...this.#blobs].some(isLost)) return;
     this.state = null;
     this.isWithdrawn = true;
     this.#blobs.clear();

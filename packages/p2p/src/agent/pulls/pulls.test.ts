@@ -3,6 +3,7 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { type Clock, IoError } from "@sampan/env";
+import type { Digest } from "@sampan/oci/model";
 import {
   buildImage,
   buildIndex,
@@ -198,12 +199,65 @@ scenario("a removal from the cache undoes a preheat, but not a runtime's pull", 
   await preheat();
   await pull(s.b, "v1", v1);
   await s.clock.sleep(100);
-  for (const { agent } of [s.a, s.b]) ok(agent.release(first.digest));
-  await s.clock.sleep(100);
+  for (const { agent, pieces } of [s.a, s.b]) {
+    const held = await pieces.find(first.digest);
+    ok(held && agent.release(first.digest));
+    held.forget();
+    held.release();
+  }
+  await s.clock.sleep(10_000);
   deepEqual(seen(s.supernode), ["v1: a not-pulled, b done"]);
   equal(s.supernode.supernode.rollOuts?.list()[0]?.counts.done, 1);
   await preheat();
   deepEqual(seen(s.supernode), ["v1: a done preheated, b done"]);
+});
+
+scenario(
+  "pulls outlast a restart of all nodes, and a preheat only while it is cached",
+  async (s) => {
+    const image = { registry: "registry.example", repository, reference: "v1", credential: "" };
+    const content = { type: "image", ...image, platforms: [] } as const;
+    s.supernode.supernode.preheat.start({ content, scope: { type: "all" } });
+    await s.clock.sleep(5_000);
+    await pull(s.b, "v1", v1);
+    await s.clock.sleep(5_000);
+    await s.cluster.stop();
+    const supernode = s.cluster.supernode();
+    const a = s.cluster.agent("a", s.a.pieces);
+    s.cluster.agent("b");
+    await s.clock.sleep(5_000);
+    deepEqual(seen(supernode), ["v1: a done preheated, b done"]);
+    await a.stop();
+    s.cluster.agent("a");
+    await s.clock.sleep(5_000);
+    deepEqual(seen(supernode), ["v1: a not-pulled, b done"]);
+  },
+);
+
+scenario("the list of a node's runtime decides whether it has the image", async (s) => {
+  const start = (name: string, stored: Digest[]): VirtualAgent => {
+    s.cluster.listRuntime = async () => ({ containers: [], stored });
+    return s.cluster.agent(name);
+  };
+  await Promise.all([s.a.stop(), s.b.stop()]);
+  const [onC, onD]: [Digest[], Digest[]] = [[], [v1.manifest.digest]];
+  const c = start("c", onC);
+  start("d", onD);
+  await s.clock.sleep(1_000);
+  await pull(c, "v1", v1);
+  await s.clock.sleep(10_000);
+  deepEqual(seen(s.supernode), ["v1: c done, d done in-runtime"]);
+  onC.push(...onD.splice(0));
+  await s.clock.sleep(4_000);
+  deepEqual(seen(s.supernode), ["v1: c done, d not-pulled"]);
+  onD.push(...onC.splice(0));
+  await s.clock.sleep(4_000);
+  deepEqual(seen(s.supernode), ["v1: c not-pulled, d done in-runtime"]);
+  await s.clock.sleep(300_000);
+  await s.supernode.stop();
+  const restarted = s.cluster.supernode();
+  await s.clock.sleep(20_000);
+  deepEqual(seen(restarted), ["v1: c not-pulled, d done in-runtime"]);
 });
 
 scenario(

@@ -1,5 +1,6 @@
 // Follows the pulls of this node: it joins a tag, an index, a manifest and the requests for blobs into one
-// pull, and samples once a second what each open request is waiting for. No timer runs between pulls.
+// pull, and samples once a second what each open request is waiting for. Between pulls, it only checks that
+// the cache still has the preheated images.
 
 import { type Clock, errorCode, type Timer } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
@@ -8,6 +9,7 @@ import type { Membership } from "../../exchange/exchange.ts";
 import { isCacheFull } from "../../pieces/disk-room.ts";
 import type { PieceStore } from "../../pieces/piece-store.ts";
 import { imageBlobsOf } from "../../source/image-blobs.ts";
+import type { RecordStore } from "../../source/record-files.ts";
 import type { FoundManifest, ManifestRequest } from "../../source/source.ts";
 import type { Link } from "../../wire/link.ts";
 import type { Message } from "../../wire/messages.ts";
@@ -15,11 +17,13 @@ import { imageKey, type PullCause, type PulledImage } from "../../wire/roll-out-
 import type { Download } from "../downloads/download.ts";
 import { type BlobRead, Pull, type PullClient } from "./pull.ts";
 import { PullReporter } from "./pull-reporter.ts";
+import type { SavedPull } from "./saved-pulls.ts";
 
 export interface PullsDeps {
   readonly links: () => readonly Link[];
   readonly findDownload: (digest: Digest) => Download | undefined;
-  readonly store: Pick<PieceStore, "usage">;
+  readonly store: Pick<PieceStore, "list" | "usage">;
+  readonly savedPulls?: RecordStore<SavedPull> | undefined;
 }
 
 type Repository = Pick<ManifestRequest, "registry" | "repository">;
@@ -34,6 +38,7 @@ const namesMax = 512;
 const nameMs = 120_000;
 const childrenMax = 64;
 const tickMs = 1_000;
+const cacheCheckMs = 10_000;
 /** A supernode repeats within this time that it is waiting for the origin. */
 const sourceWaitMs = 3_000;
 const runtimes = /^(containerd|docker|cri-o|libpod|podman|containers|ollama)\//i;
@@ -65,6 +70,9 @@ export class Pulls {
   /** The blobs that were read from a registry since the last tick. */
   readonly #direct = new Set<Digest>();
   #timer: Timer | null = null;
+  #cacheTimer: Timer | null = null;
+  /** The state and cause with which each pull was last saved. */
+  readonly #saved = new WeakMap<Pull, string>();
   #isStopped = false;
 
   constructor(clock: Clock, deps: PullsDeps) {
@@ -72,6 +80,14 @@ export class Pulls {
     this.#deps = deps;
     this.#reporter = new PullReporter(clock, deps.links);
     this.#names = new BoundedCache({ clock, max: namesMax, ttlMs: nameMs });
+    const loaded = [...(deps.savedPulls?.loaded ?? [])].sort((a, b) => a.startedMs - b.startedMs);
+    for (const { image } of loaded.splice(0, Math.max(loaded.length - pullsMax, 0)))
+      deps.savedPulls?.save(imageKey(image), null);
+    for (const saved of loaded) {
+      const pull = Pull.restore(saved, clock.monotonic(), clock.now());
+      this.#pulls.set(imageKey(saved.image), pull);
+      this.#saved.set(pull, `done ${saved.cause}`);
+    }
   }
 
   /** Handles a message. Returns false if it is not the tag of a preheat. */
@@ -127,7 +143,7 @@ export class Pulls {
       for (const pull of pulls) {
         const before = pull.state;
         pull.finish(read, failure, this.#clock.monotonic());
-        if (pull.state !== before) this.#reporter.report(pull);
+        if (pull.state !== before) this.#report(pull);
       }
     };
   }
@@ -150,22 +166,49 @@ export class Pulls {
     this.#activate(pull);
   }
 
-  /** Notes that an operator has removed an item from the cache. */
-  removed(digest: Digest): void {
-    for (const pull of this.#listing(digest)) {
-      pull.withdrawIfItNeeds(digest);
-      if (pull.isWithdrawn) this.#reporter.report(pull);
-    }
-  }
-
   /** Reports to the supernodes that lack a pull. Call it when the links have changed. */
   announce(): void {
-    for (const pull of this.#pulls.values()) this.#reporter.report(pull);
+    this.#checkCache();
+    for (const pull of this.#pulls.values()) this.#report(pull);
   }
 
   stop(): void {
     this.#isStopped = true;
     this.#timer?.cancel();
+    this.#cacheTimer?.cancel();
+  }
+
+  /** Saves a change of the outcome, and reports the pull. Returns false if a report is left for later. */
+  #report(pull: Pull): boolean {
+    const now = this.#clock.monotonic();
+    const outcome = pull.state === "done" ? `done ${pull.progress(now)?.cause}` : "";
+    const key = imageKey(pull.image);
+    if (outcome !== (this.#saved.get(pull) ?? "") && this.#pulls.get(key) === pull) {
+      this.#saved.set(pull, outcome);
+      this.#deps.savedPulls?.save(key, pull.toSaved(now, this.#clock.now()));
+    }
+    if (pull.isOnlyCached) this.#checkCacheLater();
+    return this.#reporter.report(pull);
+  }
+
+  /** The cache may have evicted a layer, or an operator may have removed one. */
+  #checkCache(): void {
+    const preheats = [...this.#pulls.values()].filter((pull) => pull.isOnlyCached);
+    if (preheats.length === 0) return;
+    const cached = new Set(this.#deps.store.list().map(({ digest }) => digest));
+    for (const pull of preheats) {
+      pull.withdrawUnlessIn(cached);
+      if (pull.isWithdrawn) this.#report(pull);
+      else this.#checkCacheLater();
+    }
+  }
+
+  #checkCacheLater(): void {
+    if (this.#isStopped) return;
+    this.#cacheTimer ??= this.#clock.timer(cacheCheckMs, () => {
+      this.#cacheTimer = null;
+      this.#checkCache();
+    });
   }
 
   /** A runtime that has an image only resolves its tag, which may be a new one. */
@@ -177,7 +220,7 @@ export class Pulls {
     if (same === undefined) return;
     const pull = this.#use(image);
     pull.copy(same, this.#clock.monotonic());
-    this.#reporter.report(pull);
+    this.#report(pull);
   }
 
   #use(image: PulledImage): Pull {
@@ -192,7 +235,10 @@ export class Pulls {
       const unused = all.filter(([, { state }]) => state === null);
       const ended = all.filter(([, { state }]) => state !== "pulling");
       const [oldest] = unused.length > pullsMax / 4 ? unused : [...ended, ...all];
-      if (oldest !== undefined) this.#pulls.delete(oldest[0]);
+      if (oldest !== undefined) {
+        this.#pulls.delete(oldest[0]);
+        if (this.#saved.get(oldest[1])) this.#deps.savedPulls?.save(oldest[0], null);
+      }
     }
     this.#pulls.set(key, pull);
     return pull;
@@ -224,7 +270,7 @@ export class Pulls {
         const waits = digests.map((digest) => this.#waitOf(digest));
         pull.tick(waits, isServed, this.#clock.monotonic());
       }
-      const isCurrent = this.#reporter.report(pull);
+      const isCurrent = this.#report(pull);
       if (isCurrent && pull.state !== "pulling" && pull.reads.size === 0) this.#active.delete(pull);
       else this.#activate(pull);
     }

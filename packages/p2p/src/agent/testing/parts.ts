@@ -21,7 +21,7 @@ import {
 } from "../../source/index.ts";
 import { createSupernode, type Supernode } from "../../supernode/index.ts";
 import type { MemoryNetwork, MemoryNode, NodeId } from "../../wire/index.ts";
-import { type Agent, createAgent } from "../agent.ts";
+import { type Agent, type AgentDeps, createAgent } from "../agent.ts";
 import type { MountKeyStore } from "../mirror/lazy-mounts.ts";
 import type { PulledNameStore } from "../mirror/pulled-names.ts";
 import type { ContainerRuntime } from "../preheat/runtime-pulls.ts";
@@ -59,6 +59,7 @@ export interface AgentSettings {
   readonly mountKey?: MountKeyStore;
   readonly pulledNames?: PulledNameStore | undefined;
   readonly runtime?: ContainerRuntime | undefined;
+  readonly savedPulls?: AgentDeps["savedPulls"];
   readonly listRuntime?: ListRuntime | undefined;
   /** In bytes per second. */
   readonly downloadRate?: number | undefined;
@@ -101,6 +102,7 @@ export function runAgent(
       publicContent: publicContentOf(env, cluster, settings.name),
       runtimeStore: settings.runtimeStore,
       runtime: settings.runtime,
+      savedPulls: settings.savedPulls,
       listRuntime: settings.listRuntime,
       keepSupernodes: () => undefined,
       upstreamLists: settings.upstreamLists,

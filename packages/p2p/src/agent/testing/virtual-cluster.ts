@@ -18,6 +18,7 @@ import { createMemorySource } from "../../source/index.ts";
 import { createMemoryNetwork } from "../../wire/index.ts";
 import type { Agent } from "../agent.ts";
 import type { ContainerRuntime } from "../preheat/runtime-pulls.ts";
+import type { SavedPull } from "../pulls/saved-pulls.ts";
 import type { ListRuntime } from "../running/running-reporter.ts";
 import type { UpstreamLists } from "../supernodes/upstreams.ts";
 import { type Got, get } from "./node.ts";
@@ -57,6 +58,7 @@ export class VirtualCluster {
   readonly #running = new Set<Running>();
   readonly #latest = new Map<string, SimulatedProcess>();
   readonly #mountKeys = new Map<string, string>();
+  readonly #savedPulls = new Map<string, Map<string, SavedPull | null>>();
   #processes = 0;
 
   constructor(world: SimulatedWorld) {
@@ -88,6 +90,11 @@ export class VirtualCluster {
       loaded: this.#mountKeys.get(name) ?? "",
       save: (key: string) => void this.#mountKeys.set(name, key),
     };
+    const pulls = this.#savedPulls.getOrInsert(name, new Map());
+    const savedPulls = {
+      loaded: [...pulls.values()].flatMap((pull) => pull ?? []),
+      save: (key: string, pull: SavedPull | null) => void pulls.set(key, pull),
+    };
     const running = this.#track(
       runAgent(env, this, {
         name,
@@ -95,6 +102,7 @@ export class VirtualCluster {
         store,
         upstreamLists,
         mountKey,
+        savedPulls,
         runtime,
         listRuntime: this.listRuntime,
         downloadRate,

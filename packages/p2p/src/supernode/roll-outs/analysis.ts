@@ -1,11 +1,10 @@
 // Derives a roll-out's progress over time and its slowest nodes from its rows, when a page asks for them.
 
-import type { PullCause, PullState } from "../../wire/roll-out-messages.ts";
+import type { PullState } from "../../wire/roll-out-messages.ts";
 import { pullStates } from "../../wire/roll-out-messages.ts";
-import type { NodeRow } from "./node-rows.ts";
+import type { NodeRow, RowCause } from "./node-rows.ts";
 
-export type Reason =
-  Exclude<PullCause, "none" | "network" | "client"> | "slow-link" | "slow-client";
+export type Reason = Exclude<RowCause, "none" | "network" | "client"> | "slow-link" | "slow-client";
 
 export interface RankedRow extends NodeRow {
   readonly reason: Reason | null;

@@ -1,16 +1,15 @@
 // The nodes of one roll-out, at 20 bytes each. A node is known by its number in `NodeNames`.
 
-import {
-  type PullCause,
-  type PullState,
-  pullCauses,
-  pullStates,
-} from "../../wire/roll-out-messages.ts";
+import { type PullState, pullCauses, pullStates } from "../../wire/roll-out-messages.ts";
+
+/** No agent sends the last one. The supernode sets it if the node's runtime lists the image. */
+const rowCauses = [...pullCauses, "in-runtime"] as const;
+export type RowCause = (typeof rowCauses)[number];
 
 export interface NodeRow {
   readonly node: number;
   readonly state: PullState;
-  readonly cause: PullCause;
+  readonly cause: RowCause;
   readonly percent: number;
   /** Relative to the time at which the supernode learnt of the roll-out, so it may be negative. */
   readonly startMs: number;
@@ -42,7 +41,7 @@ export class NodeRows {
     if (index >= 0) this.counts[this.#at(index).state] -= 1;
     else index = this.#append(node);
     this.counts[state] += 1;
-    const codes = (percent << 16) | (pullCauses.indexOf(cause) << 8) | pullStates.indexOf(state);
+    const codes = (percent << 16) | (rowCauses.indexOf(cause) << 8) | pullStates.indexOf(state);
     this.#values.set([codes, startMs, durationMs, movedBytes], index * fields);
   }
 
@@ -89,7 +88,7 @@ export class NodeRows {
     return {
       node: this.#nodes[index] ?? 0,
       state: pullStates[codes & 0xff] ?? "pulling",
-      cause: pullCauses[(codes >> 8) & 0xff] ?? "none",
+      cause: rowCauses[(codes >> 8) & 0xff] ?? "none",
       percent: codes >> 16,
       startMs: value(1),
       durationMs: value(2),

@@ -21,6 +21,7 @@ function setUp(limits?: RollOutLimits) {
     receipts,
     agents: () => links.values(),
     isConnected: (id: string) => links.has(id),
+    storedOn: () => null,
   };
   const rollOuts = new RollOuts(clock, deps, limits);
   const connect = (node: string, isTemporary = false): Link => {

@@ -1,5 +1,6 @@
 // Records which nodes have pulled which image, from the agents' reports (ADR 0071). It has no timer and
-// stores nothing: agents report their recent pulls again after a supernode restarts.
+// stores nothing: agents report their recent pulls again after a supernode restarts. If an agent lists its
+// runtime's images, that list overrides what its finished pulls suggest (runtime-rows.ts).
 
 import { hash } from "node:crypto";
 import type { Clock } from "@sampan/env";
@@ -13,11 +14,14 @@ import {
   type PulledImage,
   pullManifestsMax,
 } from "../../wire/roll-out-messages.ts";
+import { shortDigest } from "../../wire/running-messages.ts";
+import type { StoredImages } from "../running/running-lists.ts";
 import { addBytes, type ByteCounts, noBytes } from "../status/statistics.ts";
 import { median, rank, timelineOf } from "./analysis.ts";
-import { NodeNames, NodeRows } from "./node-rows.ts";
+import { NodeNames, type NodeRow, NodeRows } from "./node-rows.ts";
 import { type OriginShare, OriginShares } from "./origin-shares.ts";
 import { isSameReceipt, type Receipts } from "./receipts.ts";
+import { correctedRow, isUnreported } from "./runtime-rows.ts";
 import type { RollOutDetail, RollOutNode, RollOutReader, RollOutSummary } from "./status.ts";
 
 export interface RollOutsDeps {
@@ -25,6 +29,8 @@ export interface RollOutsDeps {
   /** Returns the newest link of each connected agent. */
   readonly agents: () => Iterable<Link>;
   readonly isConnected: (node: NodeId) => boolean;
+  /** Returns null if the node does not list the images of its runtime. */
+  readonly storedOn: (link: Link) => StoredImages | null;
 }
 
 /** At any of these limits, the roll-out that has not changed for the longest is dropped. */
@@ -99,6 +105,12 @@ export class RollOuts implements RollOutReader {
     return true;
   }
 
+  /** Corrects a node's rows after its runtime has gained or lost images. */
+  storedChanged(link: Link, before: StoredImages | null): void {
+    for (const rollOut of this.#all.values()) this.#correct(link, rollOut, before);
+    this.#trim();
+  }
+
   /** Tells an agent the tag of an image that it is about to preheat. */
   sendTag(link: Link, name: ImageName): void {
     link.send({
@@ -140,7 +152,12 @@ export class RollOuts implements RollOutReader {
     if (rollOut === undefined) return null;
     const audience = this.#audience();
     const baseMs = this.#clock.now() - this.#nowOf(rollOut);
-    const rows = rank(rollOut.rows.all(), this.#nowOf(rollOut));
+    const { startMs: firstMs } = rollOut;
+    const dated = rollOut.rows
+      .all()
+      .map((row) => (isUnreported(row) ? { ...row, startMs: firstMs } : row));
+    const rows = rank(dated, this.#nowOf(rollOut));
+    const finished = rows.filter((row) => row.state === "done" && row.cause !== "in-runtime");
     const reported = rows.map((row): RollOutNode => {
       const { bytesPerSecond, durationMs, node, percent, reason, startMs, state } = row;
       const { id = "", name = "" } = this.#names.at(node) ?? {};
@@ -164,7 +181,7 @@ export class RollOuts implements RollOutReader {
     return {
       ...this.#summarize(rollOut, audience),
       timeline: { ...timeline, startMs: baseMs + timeline.startMs },
-      medianMs: median(rows.filter((row) => row.state === "done").map((row) => row.durationMs)),
+      medianMs: median(finished.map((row) => row.durationMs)),
       nodes: [...reported, ...others],
     };
   }
@@ -188,34 +205,67 @@ export class RollOuts implements RollOutReader {
       updateMs: -ageMsMax,
     };
     this.#all.set(key, rollOut);
+    if (known === undefined) for (const link of this.#deps.agents()) this.#correct(link, rollOut);
     return rollOut;
   }
 
   #record(link: Link, rollOut: RollOut, report: MessageOf<"pull-report">): void {
-    const { manifests, rows } = rollOut;
-    const known = this.#names.find(link.node)?.number;
-    const isNew = known === undefined || rows.find(known) === null;
-    const node = isNew ? this.#names.retain(link.node, link.hello.name) : known;
-    if (isNew) this.#rowCount += 1;
-    addBytes(rollOut.receivedBytes, isNew ? report.total : report.added);
-    rollOut.savedBytes += report.saved?.[isNew ? "total" : "added"] ?? 0;
+    const { manifests } = rollOut;
+    const earlier = this.#rowOf(link, rollOut);
     const agoMs = Math.min(report.startedAgoMs, ageMsMax);
     const startMs = this.#nowOf(rollOut) - agoMs;
     const durationMs = Math.min(report.durationMs, agoMs);
     const { cause, movedBytes, state } = report;
     const percent = Math.min(report.percent, 100);
-    rows.set({ node, state, cause, percent, startMs, durationMs, movedBytes });
+    this.#setRow(link, rollOut, { state, cause, percent, startMs, durationMs, movedBytes });
     rollOut.startMs = Math.min(rollOut.startMs, startMs);
     rollOut.updateMs = Math.max(rollOut.updateMs, startMs + durationMs);
     rollOut.size = Math.max(rollOut.size, report.size);
     for (const digest of report.manifests)
       if (manifests.size < pullManifestsMax) manifests.add(digest);
+    this.#correct(link, rollOut);
+    // A row that the correction deletes was probably counted and deleted before.
+    const isNew = (earlier === null || isUnreported(earlier)) && this.#rowOf(link, rollOut);
+    addBytes(rollOut.receivedBytes, isNew ? report.total : report.added);
+    rollOut.savedBytes += report.saved?.[isNew ? "total" : "added"] ?? 0;
+  }
+
+  #correct(link: Link, rollOut: RollOut, before: StoredImages | null = null): void {
+    const stored = this.#deps.storedOn(link);
+    if (stored === null) return;
+    const digests = [rollOut.image.digest, ...rollOut.manifests].map(shortDigest);
+    const [has = false, had = false] = [stored, before].map((images) =>
+      digests.some((digest) => images?.includes(digest)),
+    );
+    const row = this.#rowOf(link, rollOut);
+    const corrected = correctedRow(row, { has, had, nowMs: this.#nowOf(rollOut) });
+    if (corrected === row) return;
+    if (corrected === null) this.#deleteRow(link, rollOut);
+    else this.#setRow(link, rollOut, corrected);
+  }
+
+  #rowOf({ node }: Link, { rows }: RollOut): NodeRow | null {
+    const number = this.#names.find(node)?.number;
+    return number === undefined ? null : rows.find(number);
+  }
+
+  #setRow(link: Link, rollOut: RollOut, row: Omit<NodeRow, "node">): void {
+    const known = this.#rowOf(link, rollOut)?.node;
+    if (known === undefined) this.#rowCount += 1;
+    rollOut.rows.set({ ...row, node: known ?? this.#names.retain(link.node, link.hello.name) });
   }
 
   /** It needs no receipt, because a node can delete only its own row. */
   #withdraw(link: Link, image: ImageName): void {
+    const rollOut = this.#all.get(imageKey(image));
+    if (rollOut === undefined) return;
+    this.#deleteRow(link, rollOut);
+    this.#correct(link, rollOut);
+  }
+
+  #deleteRow(link: Link, { rows }: RollOut): void {
     const node = this.#names.find(link.node)?.number;
-    if (node === undefined || !this.#all.get(imageKey(image))?.rows.delete(node)) return;
+    if (node === undefined || !rows.delete(node)) return;
     this.#rowCount -= 1;
     this.#names.release(node);
   }

@@ -48,6 +48,8 @@ export const rollOutReasons = [
   "lazy",
   /** Done: the image is in the agent's cache, and the container runtime has not pulled it yet. */
   "preheated",
+  /** Done: the container runtime lists the image, though the agent has reported no finished pull by it. */
+  "in-runtime",
 ] as const;
 export type RollOutReason = (typeof rollOutReasons)[number];
 
