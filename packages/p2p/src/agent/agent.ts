@@ -174,10 +174,9 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
     readSource: (membership, pieces, signal) => standby.readSource(membership, pieces, signal),
   });
   const records = recordsOf(env, deps);
-  const { privateContent } = records;
   const ending = new AbortController();
-  const logins = new OfflineLogins(env, { privateContent, supernodes }, ending.signal);
-  const direct = withLoginVerdicts(env.clock, deps.source, privateContent.grants);
+  const logins = new OfflineLogins(env, { ...records, supernodes }, ending.signal);
+  const direct = withLoginVerdicts(env.clock, deps.source, records.privateContent.grants);
   const byImage = withImageTickets(env, supernodes, ending.signal);
   const routes = logins.around(
     guardTokens(env, { supernodes: byImage, source: direct }, options.upstreams ?? []),
@@ -186,8 +185,8 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   const reports = new PublicReports(env.clock, records.publicContent, supernodes);
   const tags = new TagReports(env.clock, { ...records, supernodes });
   const later = { downloads: () => downloads, overdueMs: () => manifests.overdueMs() };
-  const observed = { ...later, store, links, source: routes.source, savedPulls: deps.savedPulls };
-  const { condition, counted, pulls } = createReporters(env, observed, options.version);
+  const observed = { ...deps, ...later, links, source: routes.source };
+  const { condition, counted, pulls, running } = createReporters(env, observed, options.version);
   const source = condition.counting(withProofs(counted, records));
   const downloads: Downloads = new Downloads(env, {
     exchange,
@@ -221,7 +220,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   const starts = new Starts(env, { ...readDeps, remote: remoteStarts, store }, ending.signal);
   const passed = new PassedBytes(env.clock, source, supernodes);
   const mirrorDeps = { ...readDeps, manifests: served, segments, store, runtimePulls, routes };
-  const asksForLogins = privateContent.grants.maxAgeMs !== null;
+  const asksForLogins = records.privateContent.grants.maxAgeMs !== null;
   const pulledNames = new PulledNames(env, deps.pulledNames);
   const mirror = createMirror(
     env,
@@ -242,7 +241,6 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
       release: (digest) => downloads.release(digest),
     });
 
-  const running = deps.listRuntime && new RunningReporter(env, { list: deps.listRuntime, links });
   let grace: Timer | null = null;
   const follow = (): void => {
     for (const part of [sharing, condition, reports, tags, running, pulls]) part?.announce();
@@ -284,24 +282,32 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   };
 }
 
-interface Observed extends Omit<ConditionDeps, "swarmBytes">, Pick<PullsDeps, "savedPulls"> {
+interface Observed
+  extends Omit<ConditionDeps, "swarmBytes">,
+    Pick<AgentDeps, "listRuntime" | "savedPulls"> {
   readonly store: PieceStore;
   readonly downloads: () => Downloads;
   readonly source: Source;
 }
 
-/** Creates what reports this node's condition and its pulls. Reads of `counted` are added to the pulls. */
+/** Creates what reports this node's condition, pulls and containers. Reads of `counted` are added to the pulls. */
 function createReporters(
-  { clock }: Env,
+  env: Env,
   observed: Observed,
   version: string | undefined,
-): { condition: ConditionReporter; counted: Source; pulls: Pulls } {
-  const { downloads, source } = observed;
+): {
+  condition: ConditionReporter;
+  counted: Source;
+  pulls: Pulls;
+  running: RunningReporter | undefined;
+} {
+  const { clock } = env;
+  const { downloads, links, listRuntime: list, source } = observed;
   const swarmBytes = (): number => downloads().received().peer + downloads().received().supernode;
   const condition = new ConditionReporter(clock, { ...observed, swarmBytes }, version);
   const pulls = new Pulls(clock, { ...observed, findDownload: (id) => downloads().find(id) });
   const counted = countingBlobs(source, (id, bytes) => pulls.readDirectly(id, bytes));
-  return { condition, counted, pulls };
+  return { condition, counted, pulls, running: list && new RunningReporter(env, { links, list }) };
 }
 
 /** Records that the caller does not provide are kept in memory. */
