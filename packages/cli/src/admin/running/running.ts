@@ -14,6 +14,7 @@ import { printDone } from "../client/results.ts";
 import type { ServerClient } from "../client/server-client.ts";
 import { wholeSeconds } from "../client/times.ts";
 import { type Noun, verb } from "../client/verb.ts";
+import { forgetVerb } from "./forget.ts";
 import { countsText, nodesText, noReports } from "./running-text.ts";
 
 type Status = ApiRunningImage["status"];
@@ -119,5 +120,5 @@ export const runningNoun: Noun = {
   name: "running",
   description:
     "Show which images run, and on which nodes. Agents and the Kubernetes reporter report them.",
-  verbs: [list, nodes],
+  verbs: [list, nodes, forgetVerb],
 };

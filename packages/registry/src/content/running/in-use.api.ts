@@ -11,7 +11,6 @@ import {
   read,
   reply,
   route,
-  subjectIn,
   unauthorized,
 } from "../../access/index.ts";
 import {
@@ -20,7 +19,6 @@ import {
   inUseImagesMax,
   inUseNodesMax,
   inUseSchema,
-  mayInSystem,
   type ProjectName,
   withSnapshot,
 } from "../../base/index.ts";
@@ -40,6 +38,7 @@ import type { EntryFilter } from "../trash/entries/search.store.ts";
 import { runningManifests, runningMembers } from "./in-use.store.ts";
 import { runningDigestsOf, runsAnything } from "./running.store.ts";
 import { imageNodes, reportedNodes, runningTotals } from "./tables.store.ts";
+import { maySeeNodes } from "./where.api.ts";
 
 export const inUseRoutes = [
   route({
@@ -110,7 +109,7 @@ export async function inUseReply(
   }
   const shown = [...all.values().take(inUseImagesMax)];
   const images = await read(context, async (reader) => {
-    const withNames = mayInSystem(await subjectIn(reader, request.identity, null), "running:list");
+    const withNames = await maySeeNodes(reader, request.identity);
     return Promise.all(shown.map((each) => describe(reader, each, withNames)));
   });
   return reply(200, { images, total: all.size });
