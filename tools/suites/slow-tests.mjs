@@ -75,6 +75,7 @@ export const slowTests = [
   "packages/registry/src/content/gc/garbage-collection.job.test.ts",
   "packages/registry/src/operation/health/policy-checks.test.ts",
   "packages/registry/src/content/repositories/repository-deletions.job.test.ts",
+  "packages/registry/src/remote/blocks/sync.test.ts",
   "packages/registry/src/remote/proxy-cache/eviction.job.test.ts",
   "packages/registry/src/remote/proxy-cache/moved-tags.test.ts",
   "packages/registry/src/remote/proxy-cache/upstream-pulls.test.ts",

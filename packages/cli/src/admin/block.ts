@@ -77,7 +77,7 @@ const remove = verb<{ source?: string }>({
     {
       flags: "--source <SOURCE>",
       means:
-        "remove a block from another registry, as the list names it under BY; it returns if that registry still sends it",
+        "remove the block from this source (BY in the list); it returns if that still sends it",
     },
   ],
   examples: ["sampan block remove team-a/app:1.0"],

@@ -117,7 +117,6 @@ export {
   blocks as blockRecords,
   blocksMax,
   blocksOrigin,
-  findBlock,
   listBlocks,
   listDigestsMax,
   readBlocks,

@@ -127,7 +127,7 @@ export function mergeDigests(
   return [...new Set([...(some ?? []), ...more])].slice(0, max);
 }
 
-/** Lifts the registry's own block, or the one from `source`. Returns the blocks that still refuse the digest. */
+/** Lifts the own block, or the one from `source`. Returns the blocks that still refuse the digest. */
 export async function liftBlock(
   env: Env,
   transaction: Transaction,

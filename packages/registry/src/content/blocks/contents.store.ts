@@ -104,7 +104,7 @@ async function resolve(reader: Reader, text: string): Promise<Result<Digest, NoT
     (await resolveLazyTag(reader, repository.value, reference.value.tag))?.original ??
     (await findDeleted(reader, repository.value, reference.value.tag));
   if (found !== undefined) return ok(found);
-  const message = `${text} is neither in its repository nor in the recycle bin; block its digest, which the tag's history may have`;
+  const message = `${text} not found, nor in the recycle bin; block its digest (see the tag's history)`;
   return err({ code: "not-found", message });
 }
 

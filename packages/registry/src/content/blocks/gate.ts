@@ -45,7 +45,7 @@ function indexOf(list: readonly Block[]): Index {
   return index;
 }
 
-/** An eStargz copy stands for its original. The text has no name, which the client may not be allowed to see. */
+/** An eStargz copy stands for its original. The text names no repository, which may be private. */
 function reasonIn(
   index: Index,
   repository: string,

@@ -1,4 +1,4 @@
-// The blocked images (ADR 0079). The records do not depend on the repositories, so a block outlives its image.
+// The blocked images (ADR 0079). The records do not depend on repositories, so a block outlives its image.
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";

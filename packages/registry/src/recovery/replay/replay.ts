@@ -1,7 +1,7 @@
 // The replay of the journal (docs/development/recovery.md) repeats what lost commits had done to close access
 // or withdraw content: after a failover, after the restore of a backup's metadata, and in a rebuild.
 //
-//   finding   blocks images, closes projects, and lists the purges; pulls of older manifests wait for it (gate.ts)
+//   finding   blocks images, closes projects, and lists the purges; older manifests wait for it (gate.ts)
 //   purging   deletes the listed manifests, which pulls no longer find
 //
 // The cut orders a purge after the store's own push, and the event log shows the pushes since, so a clock

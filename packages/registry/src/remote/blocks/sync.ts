@@ -82,7 +82,7 @@ export class BlockSync {
       if (sent.ok) continue;
       // A refused login has a finding of its own, and Harbor can do nothing about blocks.
       if (!isUnsupported(sent.error))
-        problem = `project ${project} of registry ${remote.registry.name} refuses them: ${sent.error.message}`;
+        problem = `project ${project} at ${remote.registry.name} refuses them: ${sent.error.message}`;
       break;
     }
     this.#last.set(key, { state, problem, dueMs: this.#env.clock.monotonic() + repeatMs });
