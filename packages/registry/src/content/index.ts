@@ -453,12 +453,7 @@ export {
   type Protection,
 } from "./running/protection.store.ts";
 export { applyReports } from "./running/reports.store.ts";
-export {
-  formsOf,
-  runningDigestsOf,
-  runningDigestsOfMany,
-  runsAnything,
-} from "./running/running.store.ts";
+export { runningDigestsOf } from "./running/running.store.ts";
 export { type RunningTotals, runningTotals, startedDigests } from "./running/tables.store.ts";
 export { apiRunning, maySeeNodes, readRunning, repositoryTest } from "./running/where.api.ts";
 export * as contentTableFiles from "./table-files.ts";

@@ -71,7 +71,8 @@ function resultOf(counts: Task | Execution, isDryRun: boolean | undefined): stri
   const emptied = counts.emptied
     ? `; ${counts.emptied} ${counts.emptied === 1 ? "repository" : "repositories"} left empty`
     : "";
-  return `${isDryRun ? "would delete" : "deleted"} ${what}, freeing ${now}${later}${spared}${running}${emptied}`;
+  const notes = spared + running + emptied;
+  return `${isDryRun ? "would delete" : "deleted"} ${what}, freeing ${now}${later}${notes}`;
 }
 
 export function summaryOf(execution: Execution): string {

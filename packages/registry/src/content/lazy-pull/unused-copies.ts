@@ -1,5 +1,6 @@
 // Finds the eStargz copies that a full disk may take. A container reads its layers for as long as it runs,
-// without further pulls, so only the copy of an image that was never pulled, and that no node reports, is unused.
+// without further pulls, so only the copy of an image that was never pulled, and that no node reports,
+// is unused.
 
 import type { Env } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";

@@ -35,7 +35,7 @@ export async function runningDigestsOfMany(
   return Promise.all(manifests.map((each) => runningDigestsOf(reader, each)));
 }
 
-/** Returns the digests that a runtime may report for the artifact. The platforms beside it are not among them. */
+/** Returns the digests that a runtime may report for the artifact, without the platforms beside it. */
 export async function formsOf(reader: Reader, of: ManifestOf): Promise<Digest[]> {
   const { repository } = of;
   const [below, above] = await Promise.all([

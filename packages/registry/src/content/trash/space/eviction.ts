@@ -1,5 +1,6 @@
 // Frees disk space. Garbage goes first, then what can be fetched or made again, and last the oldest entries
-// of the recycle bins. Those go only if they have the minimum age and no running image, and only if that reaches a goal.
+// of the recycle bins. Those go only if they have the minimum age and no running image, and only if that
+// reaches a goal.
 
 import type { Env } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
