@@ -197,6 +197,16 @@ test("a registry that has lost its records gets whole lists again", async () => 
   deepEqual(rig.images(), { "c/n1": [1], "c/n2": [1] });
 });
 
+test("a restored registry is corrected within a minute, although no pod changes", async () => {
+  const rig = twoNodes();
+  rig.start();
+  await rig.pass();
+  const old = { state: "old", digests: new Set([digestOf(9)]), confirmedMs: 0 };
+  rig.stored.set("c/n1", old).set("c/removed", old).delete("c/n2");
+  await rig.pass(30_000);
+  deepEqual(rig.images(), { "c/n1": [1, 2], "c/n2": [1] });
+});
+
 test("requests stay within the limits, and a node with too many images blocks no other", async () => {
   const range = (length: number) => Array.from({ length }, (_, at) => at);
   const rig = createRig([

@@ -1,5 +1,5 @@
 // Keeps a registry's inventory equal to what a `PodWatch` sees. It sends the nodes that have changed, and
-// at intervals compares all nodes with the registry's, which also confirms them.
+// those that differ when it compares states with the registry. A round sends all nodes, which confirms them.
 
 import { type Env, errorMessage } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
@@ -17,11 +17,13 @@ import type { PodWatch } from "./pod-watch.ts";
 
 /** The changes of this period share a request. */
 const tickMs = 1_000;
+/** A restored registry must be corrected in the minute for which it deletes nothing. */
+const compareEveryMs = 20_000;
 /** A round starts early enough to end within `confirmEveryMs`. */
 const roundEveryMs = confirmEveryMs - 30_000;
 /** Half of the registry's limit for a request. */
 const requestBytesMax = 512 * 1024;
-const retry = { firstMs: 1_000, maxMs: 30_000, jitter: 0.5 };
+const retry = { firstMs: 1_000, maxMs: compareEveryMs, jitter: 0.5 };
 
 /** The registry's side. The methods throw on a failure. */
 export interface Inventory {
@@ -44,6 +46,7 @@ export class ReportSender {
   readonly #prefix: string;
   /** What the registry has of each node. */
   readonly #sent = new Map<string, NodeImages>();
+  #compareDueMs = 0;
   #roundDueMs = 0;
 
   constructor(env: Env, deps: SenderDeps, clusterId: string) {
@@ -76,17 +79,17 @@ export class ReportSender {
     const { pods, inventory } = this.#deps;
     if (!pods.isCurrent) return false;
     const startMs = this.#env.clock.monotonic();
-    const stored = startMs >= this.#roundDueMs ? await inventory.states() : null;
+    const isRound = startMs >= this.#roundDueMs;
+    const stored = isRound || startMs >= this.#compareDueMs ? await inventory.states() : null;
     // Nothing is awaited between this check and the last read of the pods.
     if (!pods.isCurrent) return false;
-    const changed = pods.takeChanged();
-    if (stored !== null) {
-      this.#roundDueMs = startMs + roundEveryMs;
-      for (const [name, { state }] of this.#sent) {
-        if (stored.get(this.#prefix + name) !== state) this.#sent.delete(name);
-      }
-    }
-    const names = stored === null ? changed : new Set([...pods.nodes(), ...this.#namesIn(stored)]);
+    if (stored !== null) this.#compareDueMs = startMs + compareEveryMs;
+    if (isRound) this.#roundDueMs = startMs + roundEveryMs;
+    const names = new Set([
+      ...pods.takeChanged(),
+      ...(stored === null ? [] : this.#forgetDiffering(stored)),
+      ...(isRound ? pods.nodes() : []),
+    ]);
     const reports = [...names].flatMap((name) => this.#reportOn(name, stored) ?? []);
     // An image that has moved must not run nowhere in between, so the reports that stop images go last.
     const ordered = reports.toSorted((a, b) => Number(stopsImages(a)) - Number(stopsImages(b)));
@@ -94,12 +97,18 @@ export class ReportSender {
     return true;
   }
 
-  #namesIn(stored: ReadonlyMap<string, string>): string[] {
+  /** Returns the nodes of this cluster for which the registry does not have what was sent. */
+  #forgetDiffering(stored: ReadonlyMap<string, string>): string[] {
     const own = [...stored.keys()].filter((node) => node.startsWith(this.#prefix));
-    return own.map((node) => node.slice(this.#prefix.length));
+    const names = [...this.#sent.keys(), ...own.map((node) => node.slice(this.#prefix.length))];
+    const differing = names.filter(
+      (name) => stored.get(this.#prefix + name) !== this.#sent.get(name)?.state,
+    );
+    for (const name of differing) this.#sent.delete(name);
+    return differing;
   }
 
-  /** `stored` is null between rounds, when an unchanged node needs no report. */
+  /** Without `stored`, an unchanged node needs no report. */
   #reportOn(name: string, stored: ReadonlyMap<string, string> | null): NodeReport | null {
     const node = this.#prefix + name;
     const now = this.#deps.pods.imagesOn(name);
@@ -119,7 +128,7 @@ export class ReportSender {
 
   async #send(reports: readonly NodeReport[]): Promise<void> {
     const result = await this.#deps.inventory.report(reports);
-    if (result.resend.length > 0) this.#roundDueMs = 0;
+    if (result.resend.length > 0) this.#compareDueMs = 0;
     const refused = [...result.too_many_nodes, ...result.too_many_images];
     for (const node of refused) this.#sent.delete(node.slice(this.#prefix.length));
     if (refused.length === 0) return;
