@@ -27,6 +27,7 @@ function p2pFolder(folder: string, rules: Omit<Area, "path">): Area {
 
 /** What agents and supernodes are both built from. */
 const p2pParts = [
+  "blocks",
   "core",
   "wire",
   "identity",
@@ -82,6 +83,11 @@ const p2pFolders: readonly Area[] = [
     ],
     types: ["files", "source", "wire"],
     why: "agents and supernodes run the same preheat tasks",
+  }),
+  p2pFolder("blocks", {
+    values: ["source/refusals.ts"],
+    types: ["pieces", "source"],
+    why: "agents and supernodes apply blocks in the same way",
   }),
   p2pFolder("runtime-store", {
     values: ["hashing", "pieces", "wire"],

@@ -428,7 +428,7 @@ p2p:
       size: 20Gi
       # Storage class; by default the cluster's. `-` selects volumes without a class.
       storageClass: ""
-    # More settings by their names, such as `sources`. The portal's buttons for nodes and caches need `preheatManagesNodes: true`.
+    # More settings by their names, such as `sources`. The portal's buttons for nodes need `preheatManagesNodes: true`.
     settings: {}
     # Requests and limits of the container. These suit 1,000 nodes; add 200Mi for each further 1,000. A roll-out uses a whole core.
     resources:

@@ -5290,6 +5290,57 @@ paths:
           description: Error.
       security:
         - password: []
+  /api/v2.0/projects/{project}/in-use:
+    get:
+      description: Requires project permission `artifact:list`.
+      operationId: sampanGetProjectInUse
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  images:
+                    items:
+                      properties:
+                        digest:
+                          type: string
+                        node_names:
+                          items:
+                            type: string
+                          type: array
+                        nodes:
+                          type: integer
+                        repository:
+                          type: string
+                      required:
+                        - repository
+                        - digest
+                        - nodes
+                      type: object
+                    type: array
+                  total:
+                    type: integer
+                required:
+                  - images
+                  - total
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
   /api/v2.0/projects/{project}/lazy-pull:
     delete:
       description: Requires project permission `artifact:delete`.
@@ -8455,6 +8506,69 @@ paths:
           description: Error.
       security:
         - password: []
+  /api/v2.0/projects/{project}/repositories/{repository}/artifacts/{reference}/in-use:
+    get:
+      description: Requires project permission `artifact:read`.
+      operationId: sampanGetArtifactInUse
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: path
+          name: repository
+          required: true
+          schema:
+            maxLength: 1024
+            type: string
+        - in: path
+          name: reference
+          required: true
+          schema:
+            maxLength: 1024
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  images:
+                    items:
+                      properties:
+                        digest:
+                          type: string
+                        node_names:
+                          items:
+                            type: string
+                          type: array
+                        nodes:
+                          type: integer
+                        repository:
+                          type: string
+                      required:
+                        - repository
+                        - digest
+                        - nodes
+                      type: object
+                    type: array
+                  total:
+                    type: integer
+                required:
+                  - images
+                  - total
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
   /api/v2.0/projects/{project}/repositories/{repository}/artifacts/{reference}/labels:
     post:
       description: Requires project permission `artifact-label:create`.
@@ -9294,6 +9408,63 @@ paths:
           description: Error.
       security:
         - password: []
+  /api/v2.0/projects/{project}/repositories/{repository}/in-use:
+    get:
+      description: Requires project permission `artifact:list`.
+      operationId: sampanGetRepositoryInUse
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: path
+          name: repository
+          required: true
+          schema:
+            maxLength: 1024
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  images:
+                    items:
+                      properties:
+                        digest:
+                          type: string
+                        node_names:
+                          items:
+                            type: string
+                          type: array
+                        nodes:
+                          type: integer
+                        repository:
+                          type: string
+                      required:
+                        - repository
+                        - digest
+                        - nodes
+                      type: object
+                    type: array
+                  total:
+                    type: integer
+                required:
+                  - images
+                  - total
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
   /api/v2.0/projects/{project}/repositories/{repository}/lazy-pull:
     delete:
       description: Requires project permission `artifact:delete`.
@@ -9441,6 +9612,11 @@ paths:
             maxLength: 1088
             pattern: ^[0-9a-f,]*$
             type: string
+        - in: query
+          name: only_running
+          required: false
+          schema:
+            type: boolean
       responses:
         2XX:
           content:
@@ -9464,6 +9640,10 @@ paths:
                         - digest
                         - age_ms
                       type: object
+                    type: array
+                  running:
+                    items:
+                      type: string
                     type: array
                 required:
                   - pulls
@@ -11620,6 +11800,113 @@ paths:
                   - user
                   - cause
                   - present
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/projects/{project}/trash/in-use:
+    get:
+      description: Requires project permission `repository:push`.
+      operationId: sampanGetTrashInUse
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: query
+          name: repository
+          required: false
+          schema:
+            maxLength: 255
+            minLength: 1
+            type: string
+        - in: query
+          name: tag
+          required: false
+          schema:
+            maxLength: 128
+            minLength: 1
+            type: string
+        - in: query
+          name: digest
+          required: false
+          schema:
+            maxLength: 135
+            minLength: 1
+            type: string
+        - in: query
+          name: cause
+          required: false
+          schema:
+            enum:
+              - push
+              - user
+              - copy
+              - retention
+              - replication
+              - gc
+              - repository-deletion
+              - project-deletion
+              - proxy-cache
+              - import
+              - restore
+              - rollback
+            type: string
+        - in: query
+          name: execution_id
+          required: false
+          schema:
+            maximum: 4294967295
+            minimum: 1
+            type: integer
+        - in: query
+          name: remote
+          required: false
+          schema:
+            type: boolean
+        - in: query
+          name: all
+          required: false
+          schema:
+            type: boolean
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  images:
+                    items:
+                      properties:
+                        digest:
+                          type: string
+                        node_names:
+                          items:
+                            type: string
+                          type: array
+                        nodes:
+                          type: integer
+                        repository:
+                          type: string
+                      required:
+                        - repository
+                        - digest
+                        - nodes
+                      type: object
+                    type: array
+                  total:
+                    type: integer
+                required:
+                  - images
+                  - total
                 type: object
           description: Success.
         default:
@@ -17087,6 +17374,8 @@ paths:
                       type: integer
                     retained:
                       type: integer
+                    running:
+                      type: integer
                     spared:
                       type: integer
                     start_time:
@@ -17242,6 +17531,8 @@ paths:
                     repository:
                       type: string
                     retained:
+                      type: integer
+                    running:
                       type: integer
                     spared:
                       type: integer
@@ -18488,6 +18779,50 @@ paths:
                 required:
                   - nodes
                   - containers
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/running/nodes:
+    delete:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanForgetRunningNodes
+      parameters:
+        - in: query
+          name: node
+          required: false
+          schema:
+            maxLength: 320
+            minLength: 1
+            type: string
+        - in: query
+          name: source
+          required: false
+          schema:
+            maxLength: 320
+            minLength: 1
+            type: string
+        - in: query
+          name: silent
+          required: false
+          schema:
+            type: boolean
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  nodes:
+                    type: integer
+                required:
+                  - nodes
                 type: object
           description: Success.
         default:
@@ -22512,6 +22847,7 @@ paths:
                       - attached
                       - immutable
                       - no-bin
+                      - running
                     type: string
                   subject:
                     type: string
@@ -23631,98 +23967,6 @@ paths:
           description: Error.
       security:
         - password: []
-  /api/v2.0/system/p2p/cache-removals:
-    post:
-      description: Requires system permission `configuration:update`.
-      operationId: sampanRemoveFromCaches
-      requestBody:
-        content:
-          application/json:
-            schema:
-              properties:
-                digest:
-                  maxLength: 255
-                  type: string
-                repository:
-                  maxLength: 255
-                  type: string
-                tag:
-                  maxLength: 128
-                  type: string
-              required:
-                - repository
-              type: object
-        required: true
-      responses:
-        2XX:
-          content:
-            application/json:
-              schema:
-                properties:
-                  bytes_done:
-                    type: integer
-                  bytes_total:
-                    type: integer
-                  error:
-                    type: string
-                  id:
-                    type: string
-                  nodes:
-                    properties:
-                      failed:
-                        type: integer
-                      running:
-                        type: integer
-                      skipped:
-                        type: integer
-                      succeeded:
-                        type: integer
-                      total:
-                        type: integer
-                    required:
-                      - total
-                      - running
-                      - succeeded
-                      - failed
-                      - skipped
-                    type: object
-                  problems:
-                    items:
-                      properties:
-                        error:
-                          type: string
-                        name:
-                          type: string
-                      required:
-                        - name
-                        - error
-                      type: object
-                    type: array
-                  state:
-                    enum:
-                      - pending
-                      - running
-                      - succeeded
-                      - failed
-                      - cancelled
-                    type: string
-                required:
-                  - id
-                  - state
-                  - nodes
-                  - bytes_done
-                  - bytes_total
-                  - problems
-                type: object
-          description: Success.
-        default:
-          content:
-            application/json:
-              schema:
-                $ref: "#/components/schemas/Errors"
-          description: Error.
-      security:
-        - password: []
   /api/v2.0/system/p2p/control:
     get:
       description: Requires system permission `configuration:read`.
@@ -24274,6 +24518,71 @@ paths:
                     - received_bytes
                   type: object
                 type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/system/p2p/pending-blocks:
+    get:
+      description: Requires system permission `block:list`.
+      operationId: sampanListPendingBlocks
+      parameters:
+        - in: query
+          name: digest
+          required: false
+          schema:
+            maxLength: 255
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  blocks:
+                    items:
+                      properties:
+                        digest:
+                          type: string
+                        pending_count:
+                          type: integer
+                        pending_nodes:
+                          items:
+                            properties:
+                              id:
+                                type: string
+                              name:
+                                type: string
+                              needs_upgrade:
+                                type: boolean
+                            required:
+                              - id
+                              - name
+                              - needs_upgrade
+                            type: object
+                          type: array
+                      required:
+                        - digest
+                        - pending_count
+                        - pending_nodes
+                      type: object
+                    type: array
+                  node_count:
+                    type: integer
+                  problems:
+                    items:
+                      type: string
+                    type: array
+                required:
+                  - node_count
+                  - problems
+                  - blocks
+                type: object
           description: Success.
         default:
           content:
@@ -27350,6 +27659,56 @@ paths:
                   - held
                   - held_count
                   - complete
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/trash/projects/{id}/in-use:
+    get:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanGetDeletedProjectInUse
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: integer
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  images:
+                    items:
+                      properties:
+                        digest:
+                          type: string
+                        node_names:
+                          items:
+                            type: string
+                          type: array
+                        nodes:
+                          type: integer
+                        repository:
+                          type: string
+                      required:
+                        - repository
+                        - digest
+                        - nodes
+                      type: object
+                    type: array
+                  total:
+                    type: integer
+                required:
+                  - images
+                  - total
                 type: object
           description: Success.
         default:

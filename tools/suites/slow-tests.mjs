@@ -130,6 +130,7 @@ export const slowTests = [
   "packages/server/src/supernode/colocated.test.ts",
   "packages/sim/src/swarm/play.test.ts",
   "test/clients/swarm/actions.test.ts",
+  "test/clients/swarm/blocks.test.ts",
   "test/clients/swarm/overview.test.ts",
   "test/clients/harbor/content-faults.test.ts",
   "test/clients/harbor/import-access.test.ts",

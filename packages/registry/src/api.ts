@@ -109,6 +109,7 @@ type AnyRoute =
   | In<typeof import("./operation/storage/storage.api.ts")>
   | In<typeof import("./operation/swarm-actions/jobs.api.ts")>
   | In<typeof import("./operation/swarm-actions/nodes.api.ts")>
+  | In<typeof import("./operation/swarm-blocks/pending.api.ts")>
   | In<typeof import("./projects/system-policy/policies.api.ts")>
   | In<typeof import("./operation/system/job-service.api.ts")>
   | In<typeof import("./operation/system/overview.api.ts")>

@@ -4,18 +4,10 @@ import { ok } from "node:assert/strict";
 import type { ApiBackupStatus } from "@sampan/registry/schema";
 import { waitFor } from "../../harness/wait.ts";
 import { audit } from "./axe.ts";
-import {
-  artifactPage,
-  button,
-  openDialog,
-  submit,
-  type TabCheck,
-  tableRow,
-  textbox,
-} from "./fixture.ts";
+import { button, openDialog, submit, type TabCheck, tableRow, textbox } from "./fixture.ts";
 
 export const actionsFlow: TabCheck = {
-  name: "preheats, empties caches, evicts, invites, backs up and scrubs",
+  name: "preheats, evicts, invites, backs up and scrubs",
   user: "admin",
   async run(tab, { site, swarm }) {
     const { page } = tab;
@@ -24,25 +16,13 @@ export const actionsFlow: TabCheck = {
       const statuses = await Promise.all(swarm.agents.map((agent) => agent.status()));
       return statuses.every(({ supernodes }) => supernodes.every(({ reachable }) => reachable));
     });
-    await page.goto(await artifactPage(site, "library/weights", "1.0"));
-    await page
-      .getByRole("button", { name: /^Actions for / })
-      .first()
-      .click();
-    await page.getByRole("menuitem", { name: "Remove from caches" }).click();
     const dialog = page.getByRole("dialog");
-    const finish = async () => {
-      await dialog.getByText(/^Finished on (\d+) of \1 nodes$/).waitFor();
-      await button(dialog, "Close").last().click();
-    };
-    await button(dialog, "Remove from caches").click();
-    await finish();
-
     await page.goto("/admin/p2p");
     await button(page, "Preheat").click();
     await textbox(dialog, "Image").fill(`${site.host}/library/weights:1.0`);
     await button(dialog, "Preheat").click();
-    await finish();
+    await dialog.getByText(/^Finished on (\d+) of \1 nodes$/).waitFor();
+    await button(dialog, "Close").last().click();
 
     await button(await openDialog(page, "Add a node"), "Create a join token").click();
     await dialog.getByText("shown only once").waitFor();
@@ -68,14 +48,7 @@ export const actionsFlow: TabCheck = {
     await button(page, "Scrub now").click();
     await page.getByText("The scrub has started").waitFor();
 
-    const paths = [
-      "cache-removals",
-      "preheats",
-      "join-tokens",
-      "evictions/",
-      "backups/runs",
-      "scrub",
-    ];
+    const paths = ["preheats", "join-tokens", "evictions/", "backups/runs", "scrub"];
     const log = await waitFor("the audit entries", async () => {
       const text = JSON.stringify(await site.api.read("/auditlog-exts?page_size=50"));
       return paths.every((path) => text.includes(path)) && text;

@@ -78,7 +78,7 @@ test("an administrator operates the swarm as far as its supernodes allow", async
   const someNode = "0".repeat(32);
 
   // The preheat token gives no power over nodes, even if it manages the keys.
-  for (const line of [`PUT evictions/${someNode}`, "POST join-tokens", "POST cache-removals"]) {
+  for (const line of [`PUT evictions/${someNode}`, "POST join-tokens"]) {
     const [method = "", path] = line.split(" ");
     const headers = { authorization: `Bearer ${preheatToken}` };
     equal((await fetch(`http://${a}/nodes/${path}`, { method, headers, body: "{}" })).status, 403);
@@ -89,7 +89,6 @@ test("an administrator operates the swarm as far as its supernodes allow", async
     /manages-nodes.*sampan supernode token/,
   );
   await refuses(call(`PUT /system/p2p/evictions/${someNode}`), 412, /sampan swarm evict 0{32}/);
-  await refuses(call("POST /system/p2p/cache-removals", app), 412, /sampan agent cache remove/);
   match((await runJob("preheats", app)).error ?? "", /no agent is connected/);
   await refuses(
     call("POST /system/p2p/preheats", { ...app, tag: "v2" }),
@@ -125,32 +124,11 @@ test("an administrator operates the swarm as far as its supernodes allow", async
     });
   await reaches(2);
 
-  // After a removal, the agent has to download the layer again.
   const downloads = async () => Math.floor(receivedBytes(await agent.status()) / layerBytes);
   equal((await runJob("preheats", app)).nodes.succeeded, 1);
   equal(await downloads(), 1);
-  const nodesWithImage = (count: number) =>
-    waitFor(`${count} nodes with the image`, async () => {
-      return (await call("GET /p2p/roll-outs")).json[0]?.counts.done === count;
-    });
-  await nodesWithImage(1);
-  const removal = await runJob("cache-removals", app);
-  await nodesWithImage(0);
-  deepEqual([removal.state, removal.nodes.succeeded], ["succeeded", 3]);
-  const cached = await sampan([
-    "supernode",
-    "cache",
-    "list",
-    "--json",
-    "--data",
-    join(folder, "a", "data"),
-  ]);
-  deepEqual(JSON.parse(cached), []);
-  equal((await runJob("preheats", app)).state, "succeeded");
-  equal(await downloads(), 2);
 
   await call("PUT /configurations", { read_only: true });
-  await refuses(call("POST /system/p2p/cache-removals", app), 403, /read.only/i);
   const [node]: ApiP2pNode[] = (await call("GET /system/p2p/nodes")).json;
   const confirmations = async (method: string) => {
     const { json } = await call(`${method} /system/p2p/evictions/${node?.id}`);
@@ -177,13 +155,7 @@ test("an administrator operates the swarm as far as its supernodes allow", async
   const made = await call("POST /users/current/tokens", { name: "brief", expires_in_days: 1 });
   await refuses(call("POST /system/p2p/join-tokens", {}, made.json.secret), 403, /would outlive/);
 
-  const paths = [
-    "preheats",
-    "cache-removals",
-    "join-tokens",
-    `evictions/${node?.id}`,
-    "backups/runs",
-  ];
+  const paths = ["preheats", "join-tokens", `evictions/${node?.id}`, "backups/runs"];
   const log = await waitFor("the audit entries", async () => {
     const { text } = await call("GET /auditlog-exts?page_size=100");
     return paths.every((path) => text.includes(path)) && text;

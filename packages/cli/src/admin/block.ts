@@ -1,8 +1,8 @@
 // `sampan block`: makes the registry, its replicas and the agents refuse an image.
 
-import type { ApiBlock } from "@sampan/registry/schema";
+import type { ApiBlock, ApiPendingBlocks } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
-import { warn } from "../output.ts";
+import { printable, warn } from "../output.ts";
 import { printList, readAll } from "./client/lists.ts";
 import { withoutHost } from "./client/names.ts";
 import { printDone } from "./client/results.ts";
@@ -43,7 +43,7 @@ const add = verb<{ reason: string }>({
     const { body: block } = await call.server.demand("POST /system/blocks", {
       body: { image: imageIn(call, given), reason: call.options.reason },
     });
-    const text = `blocked ${nameOf(block)}\nTo undo this, run: sampan block remove ${block.digest}`;
+    const text = `blocked ${nameOf(block)}\nTo see which nodes have not confirmed it, run: sampan block pending ${block.digest}\nTo undo this, run: sampan block remove ${block.digest}`;
     printDone(call, { text, json: block, name: block.digest });
     for (const warning of block.warnings ?? []) warn(call.terminal, warning);
   },
@@ -54,8 +54,10 @@ const list = verb({
   description: "List the blocked images, newest first.",
   quiet: "the digests",
   examples: ["sampan block list"],
-  run: (call) =>
-    printList(call, "GET /system/blocks", {
+  async run(call) {
+    const { blocks, node_count: nodes } = await readPending(call);
+    const counts = new Map(blocks.map(({ digest, pending_count: count }) => [digest, count]));
+    await printList(call, "GET /system/blocks", {
       plural: "blocks",
       whenEmpty: "no image is blocked",
       name: ({ digest }) => digest,
@@ -64,10 +66,43 @@ const list = verb({
         IMAGE: ({ image, repositories }) => repositories?.join(",") ?? image,
         BY: ({ actor, source }) => source ?? actor,
         TIME: ({ creation_time: time }) => wholeSeconds(time),
+        "PENDING NODES": ({ digest = "" }) => `${counts.get(digest) ?? 0} of ${nodes}`,
         REASON: ({ reason }) => reason,
       },
-    }),
+    });
+  },
 });
+
+const pending = verb({
+  name: "pending",
+  words: { "[IMAGE]": "the digest, or the name under which the image was blocked" },
+  description:
+    "List the nodes that have not confirmed a block, such as offline ones. Without an image, it " +
+    "lists the first ten for each block.",
+  examples: ["sampan block pending team-a/app:1.0"],
+  async run(call, given?: string) {
+    const digest = given === undefined ? given : await findDigest(call, imageIn(call, given));
+    const found = await readPending(call, digest);
+    const lines = found.blocks.flatMap((block) => [
+      `${block.digest}: ${block.pending_count} of ${found.node_count} nodes are pending`,
+      ...block.pending_nodes.map(
+        ({ id, name, needs_upgrade: isOld }) =>
+          `  ${id}  ${printable(name)}${isOld ? "  (needs an upgrade)" : ""}`,
+      ),
+    ]);
+    const text = lines.join("\n") || `0 of ${found.node_count} nodes are pending`;
+    printDone(call, { text, json: found });
+  },
+});
+
+/** Warns of whatever keeps blocks from the nodes. */
+async function readPending(call: Call, digest?: string): Promise<ApiPendingBlocks> {
+  const { body } = await call.server.demand("GET /system/p2p/pending-blocks", {
+    query: { digest },
+  });
+  for (const problem of body.problems) warn(call.terminal, problem);
+  return body;
+}
 
 const remove = verb<{ source?: string }>({
   name: "remove",
@@ -111,5 +146,5 @@ async function findDigest({ server }: Call, image: string): Promise<string> {
 export const blockNoun: Noun = {
   name: "block",
   description: "Block images everywhere, and undo that.",
-  verbs: [add, list, remove],
+  verbs: [add, list, pending, remove],
 };

@@ -2,6 +2,16 @@
 // and imports no other Sampan package.
 
 export {
+  type BlockEntry,
+  blockEntryKey,
+  blockKeyBytes,
+  blockListId,
+  blockListLimits,
+  type ListVersion,
+  parseBlockList,
+  type SwarmBlockList,
+} from "./block-list.ts";
+export {
   cacheHeader,
   formatCacheIdentity,
   parseCacheIdentity,

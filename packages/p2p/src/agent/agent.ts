@@ -3,6 +3,8 @@
 
 import type { Env, Timer } from "@sampan/env";
 import type { Digest } from "@sampan/oci/model";
+import type { BlockStore } from "../blocks/block-lists.ts";
+import type { RemoveCached } from "../blocks/blocked-content.ts";
 import type {
   Exchange,
   ExchangeDeps,
@@ -13,7 +15,6 @@ import type {
 import type { FileSource } from "../files/file-source.ts";
 import type { PieceStore } from "../pieces/piece-store.ts";
 import type { LoadCodec } from "../pieces/whole-blobs.ts";
-import type { RemoveCached } from "../preheat/task.ts";
 import { PreheatWorker } from "../preheat/worker.ts";
 import type { RuntimeStore } from "../runtime-store/runtime-store.ts";
 import { Sharing } from "../runtime-store/sharing.ts";
@@ -58,6 +59,7 @@ import type { KnownNodeStore } from "./standby/neighbours.ts";
 import { Standby } from "./standby/standby.ts";
 import { RemoteStarts } from "./starts/remote-starts.ts";
 import { Starts } from "./starts/starts.ts";
+import { BlockFollower } from "./supernodes/block-follower.ts";
 import { type ConditionDeps, ConditionReporter } from "./supernodes/condition.ts";
 import type { SupernodeConnection } from "./supernodes/connection.ts";
 import { createSupernodes } from "./supernodes/supernodes.ts";
@@ -116,6 +118,8 @@ export interface AgentDeps {
   /** Keeps the finished pulls for the next start. */
   readonly savedPulls?: PullsDeps["savedPulls"];
   readonly mountKey?: MountKeyStore | undefined;
+  /** Keeps the lists of blocked images for the next start. */
+  readonly blockStore?: BlockStore | undefined;
   readonly removeCached?: RemoveCached | undefined;
   /** Without it, every layer is downloaded whole. */
   readonly loadCodec?: LoadCodec | undefined;
@@ -159,7 +163,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   const exchange = deps.exchange({
     others: (link, message) => {
       if (message.type === "who-has" && link.role === "supernode") return sharing?.announce();
-      if (standby.take(link, message)) return;
+      if (standby.take(link, message) || blocks.take(link, message)) return;
       const parts = [heldReads, remoteStarts, preheat, supernodes, logins, reports, tags, pulls];
       if (!parts.some((part) => part.take(link, message)))
         link.close(`agents do not accept ${message.type} messages`);
@@ -200,11 +204,13 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   const standby: Standby = new Standby(env, { ...deps, downloads, exchange, supernodes, source });
   const manifests = createManifests(env, { ...deps, ...routes, ...records, tags }, ending.signal);
   const { probe } = manifests;
-  const access = createAccess(env, { ...routes, ...records, downloads, probe, store });
+  const blocks = new BlockFollower(env, { ...deps, ...records, pieces: store, links });
+  const access = createAccess(env, { ...routes, ...records, blocks, downloads, probe, store });
   const fileAccess = createFileAccess(env, supernodes);
   const deltaDeps = { ...records, access, downloads, exchange, pulls, store, supernodes };
   const deltas = loadCodec && new Deltas(env, { ...deltaDeps, loadCodec });
-  const watched = deltas?.watching(manifests) ?? manifests;
+  const unblocked = blocks.guarding(manifests);
+  const watched = deltas?.watching(unblocked) ?? unblocked;
   const readDeps = { access, deltas, downloads, hasSupernode };
   const segments = createSegments(env, { ...readDeps, fileAccess, store, supernodes });
   const fileDeps = { ...readDeps, access: fileAccess, segments, hasSupernode: hasFileSupernode };
@@ -228,22 +234,16 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
     { ...options, asksForLogins, supernodesReadFrom: supernodes.allReadFrom },
   );
   const loaderDeps = { ...readDeps, fileAccess, manifests: watched, runtimePulls, remoteStarts };
-  const reporting = withPullReports(createAgentLoader(env, loaderDeps), pulls);
-  const preheat = new PreheatWorker(env, { ...reporting, remove: deps.removeCached });
+  const loader = withPullReports(createAgentLoader(env, loaderDeps), pulls);
+  const preheat = new PreheatWorker(env, loader);
   const offer = (digest: Digest): Promise<void> => downloads.offer(digest);
   const heldReads = new HeldReads(env, { store, offer, standby }, options.uploadRate ?? null);
-  const sharing =
-    deps.runtimeStore &&
-    new Sharing(env, {
-      store: deps.runtimeStore,
-      isTracker: (link, digest) => exchange.isTracker?.(link, digest) ?? true,
-      links,
-      release: (digest) => downloads.release(digest),
-    });
+  const sharing = createSharing(env, { ...deps, downloads, exchange, links });
 
   let grace: Timer | null = null;
   const follow = (): void => {
-    for (const part of [sharing, condition, reports, tags, running, pulls]) part?.announce();
+    for (const part of [sharing, condition, blocks, reports, tags, running, pulls])
+      part?.announce();
     grace?.cancel();
     if (hasSupernode()) downloads.setHasSupernode(true);
     else grace = env.clock.timer(supernodeGraceMs, () => downloads.setHasSupernode(false));
@@ -264,6 +264,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
         running?.run(signal),
         reports.run(signal),
         tags.run(signal),
+        blocks.lists.run(signal),
         runUpkeep(env, { ...readDeps, store, segments, supernodes, standby }, signal),
         standby.run(signal),
       ]);
@@ -280,6 +281,24 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
     received: () => passed.addedTo(downloads.received()),
     condition: () => condition.current(),
   };
+}
+
+interface SharingParts extends Pick<AgentDeps, "runtimeStore"> {
+  readonly downloads: Downloads;
+  readonly exchange: Exchange;
+  readonly links: () => Link[];
+}
+
+/** Returns undefined unless the agent borrows the container runtime's layers. */
+function createSharing(env: Env, parts: SharingParts): Sharing | undefined {
+  const { downloads, exchange, links, runtimeStore: store } = parts;
+  if (store === undefined) return undefined;
+  return new Sharing(env, {
+    store,
+    isTracker: (link, digest) => exchange.isTracker?.(link, digest) ?? true,
+    links,
+    release: (digest) => downloads.release(digest),
+  });
 }
 
 interface Observed

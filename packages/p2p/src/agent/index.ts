@@ -1,5 +1,7 @@
 // Public API of the agent.
 
+export type { BlockStore, StoredBlocks } from "../blocks/block-lists.ts";
+export type { RemoveCached } from "../blocks/blocked-content.ts";
 export { RuntimeStore, type RuntimeStoreStatus } from "../runtime-store/runtime-store.ts";
 export {
   type Agent,

@@ -377,15 +377,3 @@ test("a preheat sleeps through the waits that the registry announces", async () 
     assert.deepEqual(new Set(status.nodes.map(({ state }) => state)), new Set(["succeeded"]));
   });
 });
-
-test("a removal goes to supernodes and agents", () =>
-  play(async (cluster, clock) => {
-    const { preheat } = cluster.supernode().supernode;
-    const agent = agentWith(cluster, "a", {});
-    await clock.sleep(1_000);
-    const content = { type: "removal", name: "app", digests: [image.manifest.digest] } as const;
-    const { nodes } = await finished(clock, preheat, start(preheat, { content }));
-    assert.equal(nodes.length, 2);
-    assert.ok(!preheat.start({ content: { ...content, digests: ["../x"] }, scope: all }).ok);
-    await agent.stop();
-  }));

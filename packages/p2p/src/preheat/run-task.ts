@@ -34,11 +34,6 @@ export async function runTask(loader: Loader, task: Task, signal: AbortSignal): 
   const following = follow(ended, signal);
   try {
     const { message, progress } = task;
-    if (message.type === "preheat-remove") {
-      if (!loader.remove) return { state: "failed", error: "its cache does not support removals" };
-      await unlessAborted(loader.remove(message.digests, ended.signal), signal);
-      return succeeded;
-    }
     if (message.type !== "preheat-file") {
       return await unlessAborted(loadImage(loader, task, message, ended.signal), signal);
     }

@@ -2,7 +2,6 @@
 
 import { setMaxListeners } from "node:events";
 import { IoError, type Result } from "@sampan/env";
-import type { Digest } from "@sampan/oci/model";
 import type { PlatformChoice } from "@sampan/oci/remote";
 import type { FileRequest } from "../files/file-source.ts";
 import type { Refusal, Source } from "../source/source.ts";
@@ -10,10 +9,7 @@ import type { BlobRequest, MessageOf } from "../wire/messages.ts";
 import type { FoundStart } from "../wire/start-messages.ts";
 
 export type ImageTask = MessageOf<"preheat-image" | "preheat-pull" | "preheat-startup">;
-export type TaskMessage = ImageTask | MessageOf<"preheat-file" | "preheat-remove">;
-
-/** Resolves when the items have left the cache. It waits for their running downloads to end. */
-export type RemoveCached = (digests: readonly Digest[], signal: AbortSignal) => Promise<void>;
+export type TaskMessage = ImageTask | MessageOf<"preheat-file">;
 
 export interface Progress {
   bytesDone: number;
@@ -43,7 +39,6 @@ export interface Loader extends Pick<Source, "manifest"> {
   /** Loads some pieces of a layer, and returns a function that reads them. */
   pieces(load: PiecesLoad, signal: AbortSignal): Promise<ReadBytes>;
   file(file: FileRequest, progress: Progress, signal: AbortSignal): Promise<void>;
-  readonly remove?: RemoveCached | undefined;
   /** Makes the container runtime pull a cached image. A supernode has no runtime. */
   pull?(
     image: MessageOf<"preheat-pull">,

@@ -34,7 +34,6 @@ export class PreheatWorker {
       message.type === "preheat-image" ||
       message.type === "preheat-pull" ||
       message.type === "preheat-startup" ||
-      message.type === "preheat-remove" ||
       message.type === "preheat-file"
     ) {
       const running = this.#tasksOf(link).get(message.job);

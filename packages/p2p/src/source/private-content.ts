@@ -141,9 +141,13 @@ export class PrivateContent {
       this.#records.refused({ ...of, credential: "" }, reference, refusal);
   }
 
-  /** Deletes every record of this digest, in all repositories. */
-  remove(digest: Digest): void {
-    this.#records.remove(digest);
+  /** Deletes every record of these digests, in all repositories. */
+  remove(digests: ReadonlySet<Digest>): void {
+    this.#records.remove(digests);
+  }
+
+  partsByManifest(): [Digest, Digest[]][] {
+    return this.#records.partsByManifest();
   }
 
   async #ifGranted<Found>(caller: Caller, find: () => Found | null): Promise<Found | null> {

@@ -325,9 +325,17 @@ export class PublicContent {
     }
   }
 
-  /** Deletes every record of this digest, in all repositories. */
-  remove(digest: Digest): void {
-    for (const record of this.#records.values()) if (record.digest === digest) this.#delete(record);
+  /** Deletes every record of these digests, in all repositories. */
+  remove(digests: ReadonlySet<Digest>): void {
+    for (const record of this.#records.values())
+      if (digests.has(record.digest)) this.#delete(record);
+  }
+
+  /** Returns the children or blobs of each manifest whose content is recorded. */
+  partsByManifest(): [Digest, Digest[]][] {
+    return [...this.#records.values()]
+      .filter(({ type, content }) => type === "manifest" && content !== null)
+      .map((record) => [record.digest, referencesOf(record)]);
   }
 
   /** Deletes a manifest, its tags and children, and the blobs that no other manifest uses. */
@@ -439,7 +447,7 @@ export function manifestOf({ content, mediaType }: PublicRecord): Manifest | nul
   return parsedManifests.get(content) ?? null;
 }
 
-function referencesOf(record: PublicRecord): string[] {
+function referencesOf(record: PublicRecord): Digest[] {
   const manifest = manifestOf(record);
   if (manifest === null) return [];
   const parts =

@@ -1,5 +1,6 @@
 // Public API of the supernode.
 
+export type { BlockFeed } from "./access/block-feed.ts";
 export type {
   Preheater,
   PreheatFile,

@@ -17,6 +17,8 @@
 import { setMaxListeners } from "node:events";
 import type { Env } from "@sampan/env";
 import type { Digest, RunningFeed } from "@sampan/oci/model";
+import type { BlockStore } from "../blocks/block-lists.ts";
+import type { RemoveCached } from "../blocks/blocked-content.ts";
 import { createMesh } from "../core/index.ts";
 import type { Exchange } from "../exchange/exchange.ts";
 import { createExchange } from "../exchange/mesh-exchange.ts";
@@ -29,7 +31,6 @@ import { isCacheFull } from "../pieces/disk-room.ts";
 import type { PieceStore } from "../pieces/piece-store.ts";
 import { runShrinking } from "../pieces/shrinking.ts";
 import type { LoadCodec } from "../pieces/whole-blobs.ts";
-import type { RemoveCached } from "../preheat/task.ts";
 import { PreheatWorker } from "../preheat/worker.ts";
 import { countingBlobs, countingFiles } from "../source/counted-reads.ts";
 import type { PrivateContent } from "../source/private-content.ts";
@@ -39,6 +40,7 @@ import type { Upstream } from "../source/registry-location.ts";
 import type { Source } from "../source/source.ts";
 import type { Dialer, Link } from "../wire/link.ts";
 import { type NodeId, upstreamsMax } from "../wire/messages.ts";
+import { BlockFeed } from "./access/block-feed.ts";
 import { ClosedRegistries } from "./access/closed-registries.ts";
 import { createEvictionNotices } from "./access/eviction-notices.ts";
 import { ImagePermissions } from "./access/image-permissions.ts";
@@ -90,6 +92,7 @@ export interface Supernode {
   /** Stops sharing a cached item. Returns false if a node is downloading it. */
   release(digest: Digest): boolean;
   readonly preheat: Preheater;
+  readonly blocks: BlockFeed;
 }
 
 export interface SupernodeDeps {
@@ -107,6 +110,8 @@ export interface SupernodeDeps {
   readonly loadCodec?: LoadCodec | undefined;
   /** Reads a delta of the co-located registry. Returns null for any other registry. */
   readonly readOwnDelta?: Source["readDelta"];
+  /** Keeps the lists of blocked images across a restart. */
+  readonly blockStore?: BlockStore | undefined;
   readonly removeCached?: RemoveCached | undefined;
   /** Returns the evicted nodes. */
   readonly evicted?: () => Iterable<NodeId>;
@@ -151,6 +156,7 @@ export function createSupernode(
   const closed = new ClosedRegistries(env, { ...counted, agents: links }, ending.signal);
   const observed = { ...counted, receipts, source: closed.source };
   const deps = { ...observed, source: withOriginDeltas(env, observed, () => swarms) };
+  const blocks = new BlockFeed(env, deps);
   const agents = new Members(env);
   const upstreams = (options.upstreams ?? []).slice(0, upstreamsMax);
   const relayBlock = createBlockRelay(env, deps.privateContent, links);
@@ -174,7 +180,7 @@ export function createSupernode(
       verifier,
       mesh: createMesh({ ...meshOptions, seed: env.random.int(2 ** 32) }),
       others: (link, message) => {
-        const parts = [holders, starts, closed, swarms, rollOuts, running];
+        const parts = [holders, starts, closed, swarms, rollOuts, running, blocks];
         if (parts.some((part) => part.take(link, message))) return;
         if (message.type === "image-blocked") relayBlock(message);
         else if (message.type === "division") search.divided(link, message);
@@ -205,6 +211,7 @@ export function createSupernode(
       ...deps,
       swarms,
       heldLayers,
+      blocks: blocks.lists,
       images,
       lostAgents,
       createTicket: (digest, link, trust) => createTicket(digest, link.node, trust),
@@ -219,23 +226,12 @@ export function createSupernode(
   };
   const roster = new Roster(env, { ...deps, changed }, options.supernodes, ending.signal);
 
-  const loader = createSupernodeLoader(env, { ...deps, swarms, starts, files: requests.files });
-  const worker = new PreheatWorker(env, loader);
-  const preheat = new PreheatJobs(
-    env,
-    {
-      ...deps,
-      name: options.name ?? "supernode",
-      loader,
-      agents: () => links,
-      sendTag: (link, name) => rollOuts.sendTag(link, name),
-      supernodes: () => roster.addresses,
-    },
-    ending.signal,
-  );
+  const known = { agents: links, blocks, requests, rollOuts, roster, starts, swarms };
+  const { preheat, worker } = createPreheating(env, { ...deps, ...known }, options, ending.signal);
 
   return {
     preheat,
+    blocks,
     rollOuts,
     running,
     acceptStream: exchange.attachStream,
@@ -247,6 +243,7 @@ export function createSupernode(
         return;
       }
       links.add(link);
+      blocks.connected(link);
       agents.add(link);
       activity.connected(link);
       lostAgents.connected(link);
@@ -269,7 +266,7 @@ export function createSupernode(
       signal.addEventListener("abort", end, { once: true });
       const shrinking = runShrinking(env, deps.pieces, (id) => swarms.releaseIdle(id), signal);
       const parts = [exchange.run(signal), swarms.run(signal), roster.run(), closed.run()];
-      await Promise.all([...parts, evictions.run(signal), shrinking]);
+      await Promise.all([...parts, evictions.run(signal), blocks.lists.run(signal), shrinking]);
     },
     status: () => statusOf(deps, links, swarms, roster),
     requiresLogin: (registry) => closed.has(registry),
@@ -321,6 +318,46 @@ function createRecords(env: Env, deps: SupernodeDeps) {
 function withOriginDeltas(env: Env, deps: SupernodeDeps, swarms: () => Swarms): Source {
   const { loadCodec, source } = deps;
   return loadCodec ? new OriginDeltas(env, { ...deps, loadCodec, swarms }).source : source;
+}
+
+interface PreheatingDeps extends SupernodeDeps {
+  readonly agents: ReadonlySet<Link>;
+  readonly blocks: BlockFeed;
+  readonly requests: AgentRequests;
+  readonly rollOuts: RollOuts;
+  readonly roster: Roster;
+  readonly starts: StartRecords;
+  readonly swarms: Swarms;
+}
+
+/** Creates the queue of this supernode's jobs, and the worker for those of the others. */
+function createPreheating(
+  env: Env,
+  deps: PreheatingDeps,
+  { name = "supernode" }: SupernodeOptions,
+  signal: AbortSignal,
+): { preheat: PreheatJobs; worker: PreheatWorker } {
+  const { agents, blocks, requests, rollOuts, roster } = deps;
+  const source: Source = {
+    ...deps.source,
+    manifest: (wanted, until) =>
+      blocks.lists.guard(wanted, () => deps.source.manifest(wanted, until)),
+  };
+  const loader = createSupernodeLoader(env, { ...deps, source, files: requests.files });
+  const preheat = new PreheatJobs(
+    env,
+    {
+      ...deps,
+      source,
+      name,
+      loader,
+      agents: () => agents,
+      sendTag: (link, tagged) => rollOuts.sendTag(link, tagged),
+      supernodes: () => roster.addresses,
+    },
+    signal,
+  );
+  return { preheat, worker: new PreheatWorker(env, loader) };
 }
 
 function sendSettings(link: Link, deps: SupernodeDeps, upstreams: readonly Upstream[]): void {

@@ -1,7 +1,8 @@
 // Encodes and decodes frames from one table of message layouts. Type numbers are part of the
-// protocol: never change or reuse one. 11, 44 and 48 are retired.
+// protocol: never change or reuse one. 11, 44, 48 and 87 are retired.
 
 import { assert } from "@sampan/env";
+import { blockForms } from "./block-messages.ts";
 import { conditionForms } from "./condition-messages.ts";
 import { deltaForms } from "./delta-messages.ts";
 import { divisionForms } from "./division-messages.ts";
@@ -116,6 +117,7 @@ const forms: Forms<ControlMessage> = {
   ...keyForms,
   ...loginForms,
   ...referrersForms,
+  ...blockForms,
   ...deltaForms,
   ...holderForms,
   ...preheatForms,

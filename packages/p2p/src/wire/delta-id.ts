@@ -31,6 +31,12 @@ export function parseDeltaId(
 
 /** Returns true if `id` names a delta from or to the blob. */
 export function isDeltaOf(id: Digest, blob: Digest): boolean {
-  const layers = parseDeltaId(id);
-  return layers !== null && !isDeltaId(blob) && Object.values(layers).includes(startOf(blob));
+  return id !== blob && isOrDeltaOf([blob])(id);
+}
+
+/** Returns a test for the blobs themselves, and for the deltas from or to any of them. */
+export function isOrDeltaOf(blobs: readonly Digest[]): (id: Digest) => boolean {
+  const ids = new Set(blobs);
+  const starts = new Set(blobs.filter((blob) => !isDeltaId(blob)).map(startOf));
+  return (id) => ids.has(id) || Object.values(parseDeltaId(id) ?? {}).some((it) => starts.has(it));
 }

@@ -17,6 +17,8 @@ const firstVersions = {
   deltas: 7,
   /** Agents report the running containers of their nodes. */
   running: 7,
+  /** Agents take and confirm the lists of blocked images. */
+  blocks: 7,
 } as const;
 
 /** The compression formats for pieces, best first. A node of release 0.6.0 may have only Brotli. */
@@ -37,12 +39,13 @@ export interface Capabilities {
 
 /**
  * Release 0.6.0 announces these names instead of a version, and tests for each of them. It takes a
- * node without `preheat` for a temporary peer. No earlier release has `roll-outs`.
+ * node without `preheat` for a temporary peer. No earlier release has `roll-outs`. Without
+ * `preheat-remove`, it sends no removal.
  */
 const version6Names = `
   files segments layer-segments requests runs long-runs neighbours preheat want find-part
   find-image pull-queue share-permissions piece-list passed-through preheat-manifest preheat-pull
-  preheat-remove startup pull-reports referrers upstreams signed-digest trace offline-logins
+  startup pull-reports referrers upstreams signed-digest trace offline-logins
   delayed refusal-cause source-waits runtime-store division standby condition renewal clock
   rotation image-suspended login-required overdue-pulls roll-outs
 `

@@ -3,7 +3,8 @@
 // import those two files.
 //
 // Type numbers: 1-63 links and blobs, 64-79 files, 80-95 preheat and recorded starts, 112-127 logins,
-// 128-129 referrers, 200-219 keys, 220-223 roll-outs, 224-225 deltas, 240 running images.
+// 128-129 referrers, 200-219 keys, 220-223 roll-outs, 224-225 deltas, 240 running images,
+// 244-247 blocks.
 
 import { bytes, type Field, type Fields, record, text, u32 } from "./fields.ts";
 

@@ -1,7 +1,7 @@
 // Public API of the wire protocol: links between nodes and their messages.
 
 export { type ControlMessage, dataFieldsBytes, headBytes } from "./codec.ts";
-export { isDeltaOf, parseDeltaId } from "./delta-id.ts";
+export { isOrDeltaOf, parseDeltaId } from "./delta-id.ts";
 export { optionsOf } from "./features.ts";
 export { isFileId, parseSwarmId } from "./file-id.ts";
 export { controlBytesMax, type Introduction, silenceMs } from "./framed-link.ts";

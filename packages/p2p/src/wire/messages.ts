@@ -8,6 +8,7 @@
 
 import type { Digest } from "@sampan/oci/model";
 import type { PieceIndex } from "../core/index.ts";
+import type { BlockMessage } from "./block-messages.ts";
 import type { ConditionMessage } from "./condition-messages.ts";
 import type { DeltaMessage } from "./delta-messages.ts";
 import type { DivisionMessage } from "./division-messages.ts";
@@ -89,6 +90,7 @@ export interface PeerAddress {
 }
 
 export type Message =
+  | BlockMessage
   | ConditionMessage
   | KeyMessage
   | FileMessage

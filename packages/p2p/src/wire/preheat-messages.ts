@@ -32,8 +32,6 @@ export type PreheatMessage =
       readonly headers: readonly { readonly name: string; readonly value: string }[];
       readonly filteredQueryParams: readonly string[];
     }
-  /** Starts a task that removes these manifests and blobs from the node's cache. */
-  | { readonly type: "preheat-remove"; readonly job: number; readonly digests: readonly Digest[] }
   | { readonly type: "preheat-cancel"; readonly job: number }
   /** Sent every second, so that it also serves as a keepalive. */
   | {
@@ -57,7 +55,6 @@ export const preheatLimits = {
   /** Applies to a URL, a credential and all headers together. */
   textBytesMax: 16 * 1024,
   itemsMax: 64,
-  removedMax: 1_280,
 } as const;
 
 const job = u48;
@@ -86,5 +83,4 @@ export const preheatForms: Forms<PreheatMessage> = {
   "preheat-done": form(84, { job, skipped: flag, error: truncatedText(512) }),
   "preheat-pull": form(85, { ...image, tag: name }),
   "preheat-startup": form(86, image),
-  "preheat-remove": form(87, { job, digests: list(digest, preheatLimits.removedMax) }),
 };

@@ -23,6 +23,7 @@ import { createRunningAgentsFeature } from "./running-agents/feature.ts";
 import type { StoreCheckDeps, StoreCheckOptions } from "./storage/check.ts";
 import { createScrubFeature, createStorageFeature } from "./storage/feature.ts";
 import { createSwarmActionsFeature, type JobPorts } from "./swarm-actions/feature.ts";
+import { createSwarmBlocksFeature } from "./swarm-blocks/feature.ts";
 import { createSystemFeature } from "./system/feature.ts";
 import type { SystemDeps } from "./system/system.api.ts";
 
@@ -62,6 +63,7 @@ export function createOperationFeatures(
     createSwarmActionsFeature(env, deps),
     createRunningAgentsFeature(env, deps),
     { routes: withDeps(deps, blockRoutes) },
+    createSwarmBlocksFeature(env, deps),
     createConfigurationFeature(deps),
     createAuditFeature(env, deps),
   ];

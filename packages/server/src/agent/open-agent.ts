@@ -5,6 +5,7 @@ import { dirname } from "node:path";
 import { type Env, errorMessage, IoError } from "@sampan/env";
 import {
   type Agent,
+  type BlockStore,
   createAgent,
   type KnownNodeStore,
   type ListRuntime,
@@ -52,6 +53,7 @@ export interface AgentDeps {
   readonly knownNodes?: KnownNodeStore;
   readonly mountKey?: MountKeyStore;
   readonly listRuntime?: ListRuntime | undefined;
+  readonly blockStore?: BlockStore;
   /** The piece cache's directory, created if it is missing. */
   readonly directory: string;
   readonly isTemporary: boolean;
@@ -152,6 +154,7 @@ export async function openAgent(
       upstreamLists: parts.upstreamLists,
       knownNodes: parts.knownNodes,
       mountKey: parts.mountKey,
+      blockStore: parts.blockStore,
       exchange: (owner) => {
         const seed = env.random.int(2 ** 32);
         const measuresLinks = options.includes("data-streams") && config.downloadLimit === null;

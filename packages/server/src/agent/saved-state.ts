@@ -1,4 +1,4 @@
-// Stores what an agent needs at its next start, when the supernodes may be down.
+// Stores what a node needs at its next start, when the supernodes or the registry may be down.
 
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -53,13 +53,13 @@ export function text<Text extends string>(value: Text): Text {
   return value;
 }
 
-/** A file that cannot be read or written is logged, and does not stop the agent. */
+/** A file that cannot be read or written is logged, and does not stop the node. `save` then returns false. */
 export async function openSavedState<Value>(
   env: Env,
   directory: string,
   file: StateFile<Value>,
   closers: Closers,
-): Promise<{ readonly loaded: Value; save(value: Value): void }> {
+): Promise<{ readonly loaded: Value; save(value: Value): Promise<boolean> }> {
   const path = join(directory, file.name);
   const warn = (error: unknown): void =>
     env.log.warn(`cannot access ${file.description}`, { path, error: errorMessage(error) });
@@ -70,14 +70,25 @@ export async function openSavedState<Value>(
     if (errorCode(error) !== "ENOENT") warn(error);
   }
   let saved = JSON.stringify(loaded);
-  let saving = Promise.resolve();
-  closers.add(file.description, () => saving);
+  let saving = Promise.resolve(true);
+  closers.add(file.description, async () => void (await saving));
+  const write = async (json: string): Promise<boolean> => {
+    try {
+      if (json !== saved) await writeFileDurably(path, json);
+      saved = json;
+    } catch (error) {
+      warn(error);
+      // The file may have been replaced all the same.
+      saved = "";
+    }
+    return saved === json;
+  };
   return {
     loaded,
     save(value) {
       const json = JSON.stringify(value);
-      if (json !== saved) saving = saving.then(() => writeFileDurably(path, json)).catch(warn);
-      saved = json;
+      saving = saving.then(() => write(json));
+      return saving;
     },
   };
 }

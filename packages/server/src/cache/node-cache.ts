@@ -3,6 +3,7 @@
 
 import { type Env, errorMessage } from "@sampan/env";
 import type { Digest } from "@sampan/oci/model";
+import type { RemoveCached } from "@sampan/p2p/agent";
 import { type LoadCodec, openFilePieces, type PieceStore } from "@sampan/p2p/pieces";
 import {
   openPrivateRecords,
@@ -11,7 +12,7 @@ import {
   PublicContent,
   type UnsentPulls,
 } from "@sampan/p2p/source";
-import { isDeltaOf } from "@sampan/p2p/wire";
+import { isOrDeltaOf } from "@sampan/p2p/wire";
 import type { Closers } from "../closers.ts";
 import type { OriginConfig } from "../config/origin-settings.ts";
 import { lazyDeltaCodec } from "./delta-codec.ts";
@@ -26,8 +27,8 @@ export interface NodeCache {
   readonly unsentPulls: UnsentPulls;
   /** Undefined if the process has too little memory for deltas. */
   readonly loadCodec: LoadCodec | undefined;
-  /** Requests removals as `cache remove` does, and waits for them. They stay in effect after an abort. */
-  removeCached(digests: readonly Digest[], signal: AbortSignal): Promise<void>;
+  /** Deletes the records at once, and requests the removal of the blobs as `cache remove` does. */
+  readonly removeCached: RemoveCached;
   /** Runs until the signal aborts. */
   followRemovals(node: CacheUser, signal: AbortSignal): Promise<void>;
 }
@@ -45,7 +46,6 @@ export interface NodeCacheOptions {
 }
 
 const pollMs = 1_000;
-const removalCheckMs = 250;
 
 /** Registers its resources with `closers`. Throws if the directory is unusable. */
 export async function openNodeCache(
@@ -81,12 +81,17 @@ export async function openNodeCache(
     return isReleased;
   };
 
-  const remove = async (node: CacheUser, digest: Digest): Promise<void> => {
-    const deltas = pieces.list().filter((item) => isDeltaOf(item.digest, digest));
-    for (const item of [...deltas, { digest }]) if (!(await forget(node, item.digest))) return;
-    publicContent.remove(digest);
-    privateContent.remove(digest);
+  const removeRecords = async (digests: ReadonlySet<Digest>): Promise<void> => {
+    publicContent.remove(digests);
+    privateContent.remove(digests);
     await Promise.all([records.flush(), privateFiles.records.flush()]);
+  };
+
+  const remove = async (node: CacheUser, digest: Digest): Promise<void> => {
+    const held = pieces.list().map((item) => item.digest);
+    for (const id of new Set([...held.filter(isOrDeltaOf([digest])), digest]))
+      if (!(await forget(node, id))) return;
+    await removeRecords(new Set([digest]));
     // The store runs its operations in order, so this one waits for the deletion.
     (await pieces.find(digest))?.release();
     await finishRemoval(directory, digest);
@@ -102,12 +107,10 @@ export async function openNodeCache(
     privateContent,
     unsentPulls,
     loadCodec: lazyDeltaCodec(env, { directory, reserve }, closers),
-    async removeCached(digests, signal) {
-      const wanted = new Set(digests);
-      for (const digest of wanted) await requestRemoval(directory, digest);
-      while ((await pendingRemovals(directory)).some((digest) => wanted.has(digest))) {
-        await env.clock.sleep(removalCheckMs, signal);
-      }
+    async removeCached(digests) {
+      await removeRecords(new Set(digests));
+      const held = pieces.list().map(({ digest }) => digest);
+      for (const id of held.filter(isOrDeltaOf(digests))) await requestRemoval(directory, id);
     },
     async followRemovals(node, signal) {
       let lastFailure = "";

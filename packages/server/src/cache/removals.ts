@@ -1,5 +1,5 @@
 // Requests to remove items from a node's cache. Each is an empty file in the data directory, so
-// only the node's operator can make one, or the node itself for a supernode's job. The node deletes
+// only the node's operator can make one, or the node itself for a blocked image. The node deletes
 // the file when the item is gone; a stopped node does so after its next start.
 //
 //   CACHE/removals/sha256-<hex>, or file-<hex>

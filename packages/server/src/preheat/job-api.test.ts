@@ -7,7 +7,7 @@ import { ok } from "@sampan/env";
 import { emptyView } from "@sampan/env/history";
 import { createNodeEnv } from "@sampan/env/node";
 import { freeAddress } from "@sampan/env/testing/ports";
-import type { Preheater, PreheatRequest, PreheatStatus } from "@sampan/p2p/supernode";
+import type { BlockFeed, Preheater, PreheatRequest, PreheatStatus } from "@sampan/p2p/supernode";
 import { Closers } from "../closers.ts";
 import { readEnvironment, resolveConfig } from "../config/config.ts";
 import { createRollOutSource } from "../supernode/roll-out-source.ts";
@@ -89,8 +89,9 @@ async function open(
       config: { ...resolved.value.config, preheatManagesKeys },
       dataDirectory,
       keys,
-      // The tests of `/nodes` use a real supernode.
+      // The tests of `/nodes` and `/blocks` use a real supernode.
       members: {} as Members,
+      blocks: {} as BlockFeed,
       preheater,
       report: () => ({}),
       rollOuts: createRollOutSource(() => null),

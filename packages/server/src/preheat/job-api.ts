@@ -4,18 +4,19 @@
 //   GET /_ping      POST, GET /preheats        GET, DELETE /preheats/ID        earlier releases
 //
 // `GET /status` and `POST /ca/rotate` are Sampan's own, for a registry's P2P page and `sampan keys`.
-// So is everything under `/nodes` (node-api.ts), `/roll-outs` (roll-out-requests.ts) and `/running`
-// (running-api.ts).
+// So is everything under `/nodes` (node-api.ts), `/roll-outs` (roll-out-requests.ts), `/running`
+// (running-api.ts) and `/blocks` (block-api.ts).
 
 import { createHash, timingSafeEqual } from "node:crypto";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { History } from "@sampan/env/history";
 import type { ClusterSync } from "@sampan/p2p/identity";
-import type { Preheater } from "@sampan/p2p/supernode";
+import type { BlockFeed, Preheater } from "@sampan/p2p/supernode";
 import type { RollOutSource } from "@sampan/registry";
 import { answerHistory } from "../history/history-endpoint.ts";
 import { formatKeyStatus } from "../supernode/key-status.ts";
 import { answerRollOutRequest } from "../supernode/roll-out-requests.ts";
+import { routeBlocks } from "./block-api.ts";
 import { failure, type Reply, readJson, wrongMethod } from "./job-reply.ts";
 import { parseJob, parseLegacyJob } from "./job-request.ts";
 import { formatJob, formatLegacyJob } from "./job-response.ts";
@@ -26,6 +27,7 @@ export interface JobApiDeps {
   readonly preheater: Preheater;
   readonly token: string;
   readonly nodes: NodeApiDeps;
+  readonly blocks: BlockFeed;
   /** Null if the token gives no right to change the keys. */
   readonly keys: Pick<ClusterSync, "rotate"> | null;
   readonly report: () => object;
@@ -58,7 +60,7 @@ export async function serveJobApi(
 }
 
 async function route(
-  { history, keys, nodes, preheater, rollOuts, token, report }: JobApiDeps,
+  { blocks, history, keys, nodes, preheater, rollOuts, token, report }: JobApiDeps,
   request: IncomingMessage,
 ): Promise<Reply> {
   const { authorization } = request.headers;
@@ -82,6 +84,8 @@ async function route(
     return await routeRunning(nodes.supernode.running, path, request);
   if (path === "/ca/rotate") return await rotateCa(keys, request);
   if (/^\/nodes(\/|$)/.test(path)) return await routeNodes(nodes, path, request);
+  if (/^\/blocks(\/|$)/.test(path))
+    return await routeBlocks({ blocks, mayLift: nodes.isAllowed }, path, request);
   const [, base, id] = /^\/(oapi\/v1\/jobs|preheats)(?:\/(\d{1,15}))?\/?$/.exec(path) ?? [];
   if (base === undefined) return failure(404, "not found; jobs are at /oapi/v1/jobs");
   const { format, parse } = base === "preheats" ? legacy : current;

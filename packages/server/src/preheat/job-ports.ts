@@ -6,7 +6,7 @@ import { createServer as createTlsServer } from "node:https";
 import { type Env, errorMessage, IoError, type Result } from "@sampan/env";
 import type { History } from "@sampan/env/history";
 import type { ClusterSync } from "@sampan/p2p/identity";
-import type { Preheater } from "@sampan/p2p/supernode";
+import type { BlockFeed, Preheater } from "@sampan/p2p/supernode";
 import type { RollOutSource } from "@sampan/registry";
 import type { Closers } from "../closers.ts";
 import { type Config, formatAddress, isLoopback, localUrl, schemeOf } from "../config/config.ts";
@@ -23,6 +23,7 @@ export interface JobPortsDeps {
   readonly preheater: Preheater;
   readonly keys: Pick<ClusterSync, "rotate">;
   readonly members: Members;
+  readonly blocks: BlockFeed;
   readonly report: () => object;
   readonly rollOuts: RollOutSource;
   readonly history: Pick<History, "read">;
@@ -52,6 +53,7 @@ export async function openJobPorts(
         .then(([{ serveJobApi }, token]) =>
           serveJobApi(
             {
+              blocks: deps.blocks,
               history: deps.history,
               keys,
               nodes,

@@ -9,9 +9,10 @@ export interface Reply {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-const bodyBytesMax = 128 * 1024;
-
-export async function readJson(request: IncomingMessage): Promise<Result<unknown, Reply>> {
+export async function readJson(
+  request: IncomingMessage,
+  bodyBytesMax = 128 * 1024,
+): Promise<Result<unknown, Reply>> {
   const chunks: Buffer[] = [];
   let bytes = 0;
   // The rest of a large body is read and dropped, so that the client receives the response.

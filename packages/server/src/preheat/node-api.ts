@@ -3,7 +3,6 @@
 //   GET /nodes                                 the evicted nodes, and whether the token may do the rest
 //   GET, PUT, DELETE /nodes/evictions/ID       as `sampan swarm evict`
 //   POST /nodes/join-tokens                    as `sampan supernode token`
-//   POST /nodes/cache-removals                 a job that does `cache remove` on every node
 
 import type { IncomingMessage } from "node:http";
 import { isObject } from "@sampan/env/parse";
@@ -12,19 +11,11 @@ import { type ApiNodeManagement, joinHoursMax } from "@sampan/registry/schema";
 import { changeEviction } from "../roles/eviction.ts";
 import type { RunningSupernode } from "../supernode/running-supernode.ts";
 import { failure, type Reply, readJson, wrongMethod } from "./job-reply.ts";
-import { formatJob } from "./job-response.ts";
 
 export interface Members {
   readonly supernode: Pick<
     RunningSupernode,
-    | "activity"
-    | "address"
-    | "createToken"
-    | "isEvicted"
-    | "nodes"
-    | "preheat"
-    | "running"
-    | "status"
+    "activity" | "address" | "createToken" | "isEvicted" | "nodes" | "running" | "status"
   >;
   evicted(): readonly string[];
 }
@@ -37,8 +28,6 @@ export interface NodeApiDeps extends Members {
 
 /** A longer list of evicted nodes is cut off. */
 const evictedListedMax = 10_000;
-/** After this, the job fails. Its nodes still remove the items when their downloads have ended. */
-const removalTimeoutMs = 300_000;
 
 export async function routeNodes(
   deps: NodeApiDeps,
@@ -52,15 +41,12 @@ export async function routeNodes(
   if (path === "/nodes") return method === "GET" ? describe(deps) : wrongMethod("GET");
   const node = /^\/nodes\/evictions\/(\w+)$/.exec(path)?.[1];
   if (node !== undefined) return await handleEviction(deps, node, method);
-  const create = { "/nodes/join-tokens": createJoinToken, "/nodes/cache-removals": startRemoval }[
-    path
-  ];
-  if (create === undefined) return failure(404, "not found");
+  if (path !== "/nodes/join-tokens") return failure(404, "not found");
   if (method !== "POST") return wrongMethod("POST");
   const body = await readJson(request);
   if (!body.ok) return body.error;
   return isObject(body.value)
-    ? create(deps, body.value)
+    ? createJoinToken(deps, body.value)
     : failure(422, "the body must be an object");
 }
 
@@ -101,18 +87,4 @@ function createJoinToken({ supernode }: NodeApiDeps, { hours }: Record<string, u
   }
   const token = supernode.createToken(hours * 3_600_000);
   return { status: 200, body: { address: supernode.address, token } };
-}
-
-function startRemoval(
-  { supernode: { preheat } }: NodeApiDeps,
-  { name, digests }: Record<string, unknown>,
-): Reply {
-  if (typeof name !== "string" || !Array.isArray(digests)) {
-    return failure(422, "name must be a string, and digests a list");
-  }
-  const content = { type: "removal", name, digests: digests.map(String) } as const;
-  const started = preheat.start({ content, scope: { type: "all" }, timeoutMs: removalTimeoutMs });
-  if (!started.ok) return failure(started.error.type === "busy" ? 429 : 422, started.error.message);
-  const job = preheat.status(started.value);
-  return job === null ? failure(500, "the job was lost") : { status: 200, body: formatJob(job) };
 }

@@ -37,6 +37,7 @@ import {
 import { readSupernodeList, saveSupernodeList } from "../agent/supernode-list.ts";
 import { viewOfAgent } from "../agent/swarm-view.ts";
 import { runWatchdog, watchdogDefaults } from "../agent/watchdog.ts";
+import { blocksFile } from "../cache/blocks-file.ts";
 import { Closers } from "../closers.ts";
 import type { AgentConfig } from "../config/agent-config.ts";
 import { type Address, formatAddress, isLoopback, localUrl } from "../config/config.ts";
@@ -118,12 +119,22 @@ export async function runAgent(
     const upstreamLists = await openSavedState(env, directory.path, upstreamListsFile, closers);
     const knownNodes = await openSavedState(env, directory.path, knownNodesFile, closers);
     const mountKey = await openSavedState(env, directory.path, mountKeyFile, closers);
+    const blockStore = await openSavedState(env, directory.path, blocksFile, closers);
     const listRuntime = isTemporary
       ? undefined
       : await openRuntimeListing(env, config, directory.path, closers);
     const running = await openAgent(
       env,
-      { ...parts, upstreamLists, knownNodes, mountKey, listRuntime, isTemporary, version },
+      {
+        ...parts,
+        upstreamLists,
+        knownNodes,
+        mountKey,
+        blockStore,
+        listRuntime,
+        isTemporary,
+        version,
+      },
       closers,
     );
 

@@ -32,6 +32,8 @@ import {
   type Link,
   optionsOf,
 } from "@sampan/p2p/wire";
+import { openSavedState } from "../agent/saved-state.ts";
+import { blocksFile } from "../cache/blocks-file.ts";
 import { openNodeCache } from "../cache/node-cache.ts";
 import type { Closers } from "../closers.ts";
 import { type Address, type Config, formatAddress } from "../config/config.ts";
@@ -134,6 +136,7 @@ export async function openSupernode(
       unsentPulls,
       startFiles,
       agentPulls,
+      blockStore: await openSavedState(env, directory.path, blocksFile, closers),
       removeCached: cache.removeCached,
       loadCodec: cache.loadCodec,
       evicted: () => cluster.evicted ?? [],
@@ -207,7 +210,7 @@ export async function openSupernode(
   const rollOuts = createRollOutSource(() => running);
   const jobPort = await openJobPorts(
     env,
-    { ...jobs, keys, members, rollOuts, report: () => reportOf(running) },
+    { ...jobs, blocks: supernode.blocks, keys, members, rollOuts, report: () => reportOf(running) },
     closers,
   );
   return { ...running, jobPort };

@@ -4,6 +4,7 @@
 import { type Env, IoError, ok, type Result } from "@sampan/env";
 import { SingleFlight } from "@sampan/env/async";
 import { verifyDigest } from "@sampan/oci/model";
+import type { BlockLists } from "../../blocks/block-lists.ts";
 import type { PieceStore } from "../../pieces/piece-store.ts";
 import { type CheckedRecords, recordedBlob } from "../../source/outage.ts";
 import type { PublicRecord } from "../../source/public-content.ts";
@@ -26,6 +27,7 @@ export interface AccessDeps extends CheckedRecords {
   readonly source: Pick<Source, "find">;
   readonly store: Pick<PieceStore, "list">;
   readonly downloads: Pick<Downloads, "hasPartFor">;
+  readonly blocks: { readonly lists: Pick<BlockLists, "noteRange"> };
 }
 
 export function createAccess(env: Env, deps: AccessDeps): Access {
@@ -66,6 +68,7 @@ export function createAccess(env: Env, deps: AccessDeps): Access {
   return {
     renew,
     async find(wanted, signal) {
+      if (wanted.isPart) deps.blocks.lists.noteRange(wanted.digest);
       const known = permissions.find(wanted);
       return known === null ? await renew(wanted, signal) : ok(known);
     },

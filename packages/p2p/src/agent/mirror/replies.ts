@@ -26,8 +26,15 @@ export function sendFailure(response: ServerResponse, failure: Failure): void {
   }
   const { error, headers, message, status } = failure;
   const body = errorBody(error, message === undefined ? {} : { message });
-  if (error === "policy-violation" && message !== undefined && response.req.method === "HEAD") {
-    response.statusMessage = statusTextWith(STATUS_CODES[412] ?? "", message);
+  if (
+    (error === "policy-violation" || error === "blocked") &&
+    message !== undefined &&
+    response.req.method === "HEAD"
+  ) {
+    response.statusMessage = statusTextWith(
+      STATUS_CODES[distributionErrors[error].status] ?? "",
+      message,
+    );
   }
   response.writeHead(status ?? distributionErrors[error].status, {
     "content-type": "application/json",
@@ -52,7 +59,10 @@ export function sendRefusal(
       : { "retry-after": String(Math.ceil(retryAfterMs / 1000)) }),
   };
   // The source prefixes the message with the registry's error code, which the body repeats.
-  const reason = message.replace(`${distributionErrors["policy-violation"].code}: `, "");
+  const reason = message.replace(
+    `${distributionErrors[error === "blocked" ? error : "policy-violation"].code}: `,
+    "",
+  );
   sendFailure(response, { error, status, message: reason, headers });
 }
 
@@ -61,4 +71,5 @@ const errorsByStatus: Readonly<Record<number, DistributionError>> = {
   403: "denied",
   412: "policy-violation",
   429: "too-many-requests",
+  451: "blocked",
 };

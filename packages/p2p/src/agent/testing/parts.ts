@@ -2,7 +2,9 @@
 
 import { hash } from "node:crypto";
 import type { Env } from "@sampan/env";
+import type { Digest } from "@sampan/oci/model";
 import type { UnsentPull } from "@sampan/oci/remote";
+import type { StoredBlocks } from "../../blocks/block-lists.ts";
 import { createMesh } from "../../core/index.ts";
 import { createExchange } from "../../exchange/index.ts";
 import type { createKeys } from "../../exchange/testing/keys.ts";
@@ -45,6 +47,12 @@ export interface Cluster {
   readonly unsentPulls?: Map<string, readonly UnsentPull[]>;
   /** Returns a node's grants and private records. With it, supernodes answer during an outage too. */
   readonly privateContentOf?: ((env: Env, name: string) => PrivateContent) | undefined;
+  /** Each node's lists of blocks by name, which outlast it. */
+  readonly storedBlocks?: Map<string, StoredBlocks>;
+  /** The nodes that cannot store their blocks. */
+  readonly fullDisks?: ReadonlySet<string>;
+  /** What each node has dropped from its cache because of a block. */
+  readonly dropped?: Map<string, Digest[]>;
   /** Each node's public records by name, which outlast it. With it, supernodes answer in an outage. */
   readonly publicRecords?: Map<string, PublicContent> | undefined;
 }
@@ -110,6 +118,7 @@ export function runAgent(
       mountKey: settings.mountKey,
       pulledNames: settings.pulledNames,
       unsentPulls: unsentPullsOf(cluster, settings.name),
+      ...blockDepsOf(cluster, settings.name),
       exchange: (owner) => {
         const mesh = createMesh({ seed: 1, superSeeds: false, sendingMax: 8, neighboursAim: 24 });
         const { verifier } = keys;
@@ -149,6 +158,7 @@ export function runSupernode(
       ...sourceOf(env, cluster, name, privateContent),
       privateContent,
       unsentPulls: unsentPullsOf(cluster, name),
+      ...blockDepsOf(cluster, name),
       ...(cluster.files === undefined ? {} : { files: cluster.files }),
       dialer: cluster.network.dialer(self),
       loadCodec: cluster.loadCodec,
@@ -186,6 +196,23 @@ function unsentPullsOf({ unsentPulls }: Cluster, name: string): UnsentPulls {
   return {
     loaded: unsentPulls?.get(name) ?? [],
     save: async (pulls) => void unsentPulls?.set(name, pulls),
+  };
+}
+
+function blockDepsOf(
+  { dropped, fullDisks, storedBlocks }: Cluster,
+  name: string,
+): Pick<AgentDeps, "blockStore" | "removeCached"> {
+  return {
+    blockStore: {
+      loaded: storedBlocks?.get(name) ?? { lists: [], undropped: [] },
+      async save(state) {
+        if (fullDisks?.has(name)) return false;
+        storedBlocks?.set(name, state);
+        return true;
+      },
+    },
+    removeCached: async (digests) => void dropped?.getOrInsert(name, []).push(...digests),
   };
 }
 

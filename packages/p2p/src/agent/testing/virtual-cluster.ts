@@ -11,6 +11,7 @@ import {
 } from "@sampan/env/simulated";
 import type { ByteRange, Digest } from "@sampan/oci/model";
 import type { UnsentPull } from "@sampan/oci/remote";
+import type { StoredBlocks } from "../../blocks/block-lists.ts";
 import { createKeys } from "../../exchange/testing/keys.ts";
 import { createMemoryFileSource } from "../../files/index.ts";
 import { createMemoryPieces, type MemoryPieces } from "../../pieces/index.ts";
@@ -42,6 +43,9 @@ export class VirtualCluster {
   readonly network;
   readonly keys = createKeys();
   unsentPulls = new Map<string, readonly UnsentPull[]>();
+  readonly storedBlocks = new Map<string, StoredBlocks>();
+  readonly fullDisks = new Set<string>();
+  readonly dropped = new Map<string, Digest[]>();
   /** The supernode addresses given to agents started from now on. */
   supernodes: readonly string[] = ["supernode:8002"];
   /** The lists that an agent has saved, which agents started from now on load. */

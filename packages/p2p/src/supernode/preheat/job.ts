@@ -136,7 +136,7 @@ export class PreheatJob {
     const currentTask = await prepareTask(origin, { job: id, content }, this.ended);
     let task = await currentTask();
     this.ended.throwIfAborted();
-    if (scope.type === "supernode" || (scope.type === "all" && content.type === "removal")) {
+    if (scope.type === "supernode") {
       void this.#runHere(task);
       for (const address of this.#deps.supernodes()) void this.#dial(address, () => task);
     }

@@ -19,7 +19,6 @@ export interface SupernodeLoaderDeps {
   readonly pieces: Pick<PieceStore, "find">;
   readonly swarms: Pick<Swarms, "admit" | "get">;
   readonly starts: Pick<StartRecords, "find">;
-  readonly removeCached?: Loader["remove"];
 }
 
 interface Load {
@@ -70,7 +69,6 @@ export function createSupernodeLoader(env: Env, deps: SupernodeLoaderDeps): Load
 
   return {
     platform: null,
-    remove: deps.removeCached,
     manifest: (request, signal) => waiter.ask(() => source.manifest(request, signal), signal),
     async blob(request, report, signal) {
       const { digest } = request();

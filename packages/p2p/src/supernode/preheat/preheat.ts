@@ -30,15 +30,6 @@ export interface PreheatFile extends FileRequest {
   readonly type: "file";
 }
 
-/** Undoes a preheat. With the scope `all`, the supernodes remove the items too. */
-export interface CacheRemoval {
-  readonly type: "removal";
-  /** What the job's status and log entry call the items. */
-  readonly name: string;
-  /** The caller lists the manifests and blobs, because a blocked image can no longer be read. */
-  readonly digests: readonly string[];
-}
-
 /** `zone` and `all` select among the agents that are connected when the job starts running. */
 export type PreheatScope =
   | { readonly type: "supernode" }
@@ -46,7 +37,7 @@ export type PreheatScope =
   | { readonly type: "all" };
 
 export interface PreheatRequest {
-  readonly content: PreheatImage | PreheatFile | CacheRemoval;
+  readonly content: PreheatImage | PreheatFile;
   readonly scope: PreheatScope;
   /** The job fails after this long, including its time in the queue. The default is one hour. */
   readonly timeoutMs?: number;

@@ -2,7 +2,6 @@
 
 import { err, IoError, ok, type Result } from "@sampan/env";
 import {
-  type Digest,
   isRegistryHost,
   parseDigest,
   parseReference,
@@ -16,10 +15,10 @@ import { manifestAccept } from "../../preheat/run-task.ts";
 import { granted, type TaskMessage } from "../../preheat/task.ts";
 import type { Source } from "../../source/source.ts";
 import { preheatLimits } from "../../wire/preheat-messages.ts";
-import type { CacheRemoval, PreheatFile, PreheatImage, PreheatRequest } from "./preheat.ts";
+import type { PreheatFile, PreheatImage, PreheatRequest } from "./preheat.ts";
 
 const timeoutMsMax = 24 * 3_600_000;
-const { itemsMax, nameBytesMax, removedMax, textBytesMax } = preheatLimits;
+const { itemsMax, nameBytesMax, textBytesMax } = preheatLimits;
 
 /** Returns the job's subject, which has no credentials, or the reason why the request is invalid. */
 export function checkRequest({
@@ -33,7 +32,6 @@ export function checkRequest({
   if (scope.type === "zone" && (scope.zone === "" || !fits([scope.zone]))) {
     return err(`the zone must have 1 to ${nameBytesMax} bytes`);
   }
-  if (content.type === "removal") return checkRemoval(content);
   if (content.type === "image" && content.pull) {
     if (content.startup) return err("pull needs the whole image, so it excludes startup");
     if (scope.type === "supernode") return err("pull needs agents, so the scope must be all_peers");
@@ -72,17 +70,6 @@ function checkFile(file: PreheatFile): Result<string, string> {
   return ok(redactUrl(file.url));
 }
 
-function checkRemoval({ name, digests }: CacheRemoval): Result<string, string> {
-  if (digests.length === 0 || digests.length > removedMax || !digests.every(isDigest)) {
-    return err(`expected 1 to ${removedMax} digests`);
-  }
-  return ok(`the removal of ${name.slice(0, 2 * nameBytesMax)}`);
-}
-
-function isDigest(text: string): text is Digest {
-  return parseDigest(text).ok;
-}
-
 function fits(names: readonly string[]): boolean {
   return names.length <= itemsMax && names.every((name) => Buffer.byteLength(name) <= nameBytesMax);
 }
@@ -100,10 +87,6 @@ export async function prepareTask(
   { job, content }: { readonly job: number; readonly content: PreheatRequest["content"] },
   signal: AbortSignal,
 ): Promise<() => Promise<TaskMessage>> {
-  if (content.type === "removal") {
-    const digests = content.digests.filter(isDigest);
-    return async () => ({ type: "preheat-remove", job, digests });
-  }
   if (content.type === "file") {
     const { filteredQueryParams: named, url } = content;
     const signature = signatureOf(new URL(url)).params.slice(0, itemsMax);

@@ -14,6 +14,7 @@ import {
   type Span,
 } from "@sampan/env";
 import { type Digest, formatCacheIdentity, parseDigest, verifyDigest } from "@sampan/oci/model";
+import type { BlockLists } from "../../blocks/block-lists.ts";
 import { redactUrl } from "../../files/file-request.ts";
 import type { Trust } from "../../identity/identity.ts";
 import type { PieceStore } from "../../pieces/piece-store.ts";
@@ -69,6 +70,7 @@ export interface AgentRequestsDeps extends FileRequestsDeps, SegmentedFileDeps {
   readonly pieces: PieceStore;
   readonly loadCodec?: DeltaRequestsDeps["loadCodec"] | undefined;
   readonly readOwnDelta?: DeltaRequestsDeps["readOwnDelta"];
+  readonly blocks: Pick<BlockLists, "guard" | "noteRange">;
   readonly images: ImagePermissions;
   readonly lostAgents: LostAgents;
   readonly receipts: Pick<Receipts, "issue">;
@@ -329,6 +331,7 @@ export class AgentRequests {
   ): Promise<Result<Uint8Array, Refusal>> {
     const { bytes } = found;
     const part = caller.type === "find-part" ? found : undefined;
+    if (part) this.#deps.blocks.noteRange(caller.digest);
     const isPart = part?.ranges === true;
     if (isPart || !this.#leases.isInSegments(caller, bytes)) {
       const admitted = await this.#deps.swarms.admit(caller, bytes, { node: link.node, part });
@@ -391,7 +394,8 @@ export class AgentRequests {
   }
 
   async #manifest(link: Link, query: ManifestQuery): Promise<Result<Reply, Refusal>> {
-    const found = await this.#manifests.find({ ...query, isPreheat: query.type !== "manifest" });
+    const wanted = { ...query, isPreheat: query.type !== "manifest" };
+    const found = await this.#deps.blocks.guard(wanted, () => this.#manifests.find(wanted));
     if (!found.ok) return found;
     const { bytes, content, mediaType, pull } = found.value;
     const digest = parseDigest(found.value.digest);

@@ -3,6 +3,7 @@
 import { parseDigest } from "@sampan/oci/model";
 import { formatFileId } from "../file-id.ts";
 import type { MessageOf, MessageType, NodeId } from "../messages.ts";
+import { blockSamples } from "./block-messages.ts";
 import { preheatSamples } from "./preheat-messages.ts";
 
 const parsed = parseDigest(`sha256:${"0123456789abcdef".repeat(4)}`);
@@ -21,6 +22,7 @@ const pulled = { ...image, tag: "v2", digest, receipt: bytes };
 const pullBytes = { fromPeers: 3, fromSupernode: 2, fromSource: 1 };
 
 export const sampleMessages: { readonly [Type in MessageType]: MessageOf<Type> } = {
+  ...blockSamples,
   ...preheatSamples,
   "preheat-tag": { type: "preheat-tag", image: pulled },
   "pull-withdrawn": { type: "pull-withdrawn", image: pulled },

@@ -29,7 +29,6 @@ export const preheatSamples = {
     headers: [{ name: "authorization", value: "Bearer x" }],
     filteredQueryParams: ["b"],
   },
-  "preheat-remove": { type: "preheat-remove", job, digests: [digest] },
   "preheat-cancel": { type: "preheat-cancel", job },
   "preheat-progress": { type: "preheat-progress", job, bytesDone: 1, bytesTotal: 2 ** 40 },
   "preheat-done": { type: "preheat-done", job, skipped: false, error: "disk full" },

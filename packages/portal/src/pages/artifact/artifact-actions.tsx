@@ -7,7 +7,6 @@ import type { ApiArtifact, ApiTag } from "@sampan/registry/schema";
 import {
   Bookmark,
   CopyPlus,
-  Eraser,
   Flame,
   History,
   ScanSearch,
@@ -27,7 +26,7 @@ import { tagHistoryLink } from "../../links.ts";
 import { BlockDialog } from "../blocks/block-dialog.tsx";
 import { useText as useBlockText } from "../blocks/messages.ts";
 import { useText as useSwarmText } from "../cluster/action-messages.ts";
-import { type CacheAction, CacheDialog } from "../cluster/cache-dialog.tsx";
+import { PreheatDialog } from "../cluster/preheat-dialog.tsx";
 import { isScannable, shortDigest } from "./artifact-facts.ts";
 import { type ArtifactProps, isBeingScanned } from "./artifact-queries.ts";
 import { CopyDialog } from "./copy-dialog.tsx";
@@ -39,7 +38,7 @@ import { AddTagDialog, RemoveTagDialog } from "./tag-dialogs.tsx";
 export type OpenAction = { readonly artifact: ApiArtifact } & (
   | { readonly type: "addTag" | "labels" | "copy" | "block" | "delete" }
   | { readonly type: "removeTag"; readonly tag: string }
-  | { readonly type: CacheAction; readonly tag: string | undefined }
+  | { readonly type: "preheat"; readonly tag: string | undefined }
 );
 
 export interface AllowedActions {
@@ -50,8 +49,7 @@ export interface AllowedActions {
   readonly scan: boolean;
   readonly delete: boolean;
   readonly block: boolean;
-  /** Preheating, and the removal from the nodes' caches. */
-  readonly caches: boolean;
+  readonly preheat: boolean;
 }
 
 export function useAllowedActions(artifact?: ApiArtifact): AllowedActions {
@@ -65,7 +63,7 @@ export function useAllowedActions(artifact?: ApiArtifact): AllowedActions {
     scan: can("scan:create") && (artifact === undefined || isScannable(artifact)),
     delete: can("artifact:delete"),
     block: isAdmin,
-    caches: isAdmin,
+    preheat: isAdmin,
   };
 }
 
@@ -128,21 +126,13 @@ export function ArtifactMenu({ repository, artifact, tag, onOpen }: ArtifactMenu
           {t("scan")}
         </Menu.Item>
       )}
-      {allowed.caches && (
-        <>
-          <Menu.Item
-            leftSection={<Flame size={15} />}
-            onClick={() => onOpen({ type: "preheat", artifact, tag: tag?.name })}
-          >
-            {swarmText("preheat")}
-          </Menu.Item>
-          <Menu.Item
-            leftSection={<Eraser size={15} />}
-            onClick={() => onOpen({ type: "remove", artifact, tag: undefined })}
-          >
-            {swarmText("remove")}
-          </Menu.Item>
-        </>
+      {allowed.preheat && (
+        <Menu.Item
+          leftSection={<Flame size={15} />}
+          onClick={() => onOpen({ type: "preheat", artifact, tag: tag?.name })}
+        >
+          {swarmText("preheat")}
+        </Menu.Item>
       )}
       {allowed.delete && <Menu.Divider />}
       {allowed.block && (
@@ -203,14 +193,11 @@ export function ActionDialog(props: ActionDialogProps): ReactNode {
       return <LabelsDialog {...shared} batch={batchOf(action.artifact)} />;
     case "copy":
       return <CopyDialog {...shared} batch={batchOf(action.artifact)} />;
-    case "preheat":
-    case "remove": {
+    case "preheat": {
       // A preheat by tag gives the roll-out that tag.
       const named =
         action.tag === undefined ? { digest: action.artifact.digest } : { tag: action.tag };
-      return (
-        <CacheDialog action={action.type} image={{ repository, ...named }} onClose={onClose} />
-      );
+      return <PreheatDialog image={{ repository, ...named }} onClose={onClose} />;
     }
     case "block":
       return <BlockDialog image={`${repository}@${action.artifact.digest}`} onClose={onClose} />;

@@ -5,7 +5,7 @@ import type { ApiBlock } from "@sampan/registry/schema";
 import { ShieldBan } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { send } from "../../api/client.ts";
-import { notify, usePage } from "../../api/queries.ts";
+import { notify, useJson, usePage } from "../../api/queries.ts";
 import { DataTable } from "../../components/data-table.tsx";
 import { ConfirmDialog } from "../../components/dialogs.tsx";
 import { useListState } from "../../components/list-state.ts";
@@ -13,8 +13,10 @@ import { Section } from "../../components/page.tsx";
 import { EmptyState } from "../../components/states.tsx";
 import { ShortDigest, Time } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
+import { live } from "../cluster/figures.ts";
 import { BlockDialog } from "./block-dialog.tsx";
 import { useText } from "./messages.ts";
+import { PendingCell, PendingProblems } from "./pending-nodes.tsx";
 
 export function BlocksPage(): ReactNode {
   const t = useText();
@@ -22,6 +24,7 @@ export function BlocksPage(): ReactNode {
   const list = useListState({});
   const { page, page_size } = list.query;
   const blocks = usePage("GET /system/blocks", { query: { page, page_size } });
+  const { data: pending } = useJson("GET /system/p2p/pending-blocks", live);
   const [open, setOpen] = useState<ApiBlock | "new" | null>(null);
   const close = (): void => setOpen(null);
   return (
@@ -31,6 +34,7 @@ export function BlocksPage(): ReactNode {
       actions={<Button onClick={() => setOpen("new")}>{t("blockImage")}</Button>}
       bare
     >
+      <PendingProblems pending={pending} />
       <DataTable
         label={t("title")}
         query={blocks}
@@ -52,6 +56,10 @@ export function BlocksPage(): ReactNode {
           {
             title: t("reason"),
             cell: ({ reason }) => <span className="wrap-anywhere">{reason}</span>,
+          },
+          {
+            title: t("pending"),
+            cell: ({ digest }) => <PendingCell digest={digest} pending={pending} />,
           },
           { title: t("by"), visibleFrom: "md", cell: ({ actor }) => actor },
           {

@@ -24,6 +24,14 @@ export const { useText } = defineMessages(
     time: "Time",
     received: "From another registry, in {{repositories}}",
     empty: "No image is blocked",
+    pending: "Pending nodes",
+    pendingCount: "{{pending}} of {{total}}",
+    pendingHint:
+      "These nodes have not confirmed the block, and may still serve the image from their caches. " +
+      "An offline node confirms it when it reconnects.",
+    needsUpgrade: "{{name}} (its agent needs an upgrade)",
+    morePending: "To see the others, run sampan block pending.",
+    pendingProblems: "Blocks may not reach all nodes",
     unblock: "Unblock",
     unblockHint: "{{name}} can be pulled again, here and at the replicas.",
     unblockReceived:
@@ -50,6 +58,12 @@ export const { useText } = defineMessages(
     time: "时间",
     received: "来自另一个镜像仓库，适用于 {{repositories}}",
     empty: "没有被封禁的镜像",
+    pending: "待确认的节点",
+    pendingCount: "{{pending}} / {{total}}",
+    pendingHint: "这些节点尚未确认此封禁，可能仍会从缓存提供该镜像。离线节点会在重新连接后确认。",
+    needsUpgrade: "{{name}}（其代理需要升级）",
+    morePending: "要查看其余节点，请运行 sampan block pending。",
+    pendingProblems: "封禁可能无法送达所有节点",
     unblock: "解除封禁",
     unblockHint: "{{name}} 将可以再次从这里和各副本拉取。",
     unblockReceived: "{{name}} 的封禁来自另一个镜像仓库。如果该镜像仓库仍在发送，封禁会恢复。",

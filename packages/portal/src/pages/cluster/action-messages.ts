@@ -15,13 +15,6 @@ export const { useText } = defineMessages(
     imageInvalid: "Enter PROJECT/REPOSITORY:TAG, or PROJECT/REPOSITORY@DIGEST",
     zone: "Zone",
     zoneHint: "Leave it empty for all nodes.",
-    remove: "Remove from caches",
-    removeTitle: "Remove an image from the caches",
-    removeNamed: "Remove {{image}} from the caches",
-    removeWarning:
-      "All supernodes and connected agents delete the image's manifests and layers, including " +
-      "layers that other images share. The next pull downloads them again. The registry and the " +
-      "container runtimes keep their copies.",
     jobProgress: "Progress of the job",
     jobPending: "Waiting for other jobs",
     jobNodes: "{{done}} of {{total}} nodes done",
@@ -35,7 +28,6 @@ export const { useText } = defineMessages(
     unavailable: "The portal cannot do this through any supernode.",
     noSupernode: "This registry has no supernode.",
     runOnSupernode: "Run this on a supernode's machine instead:",
-    runOnNodes: "Run this on each node instead, with the digests from sampan agent cache list:",
     evict: "Evict",
     evictNamed: "Evict {{name}}",
     evictWarning:
@@ -72,13 +64,6 @@ export const { useText } = defineMessages(
     imageInvalid: "请输入 项目/镜像仓库:Tag，或 项目/镜像仓库@摘要",
     zone: "区域",
     zoneHint: "留空表示所有节点。",
-    remove: "从缓存中移除",
-    removeTitle: "从缓存中移除镜像",
-    removeNamed: "从缓存中移除 {{image}}",
-    removeWarning:
-      "所有超级节点和已连接的代理都会删除该镜像的清单和镜像层，包括与其他镜像共用的层。" +
-      "下次拉取时会重新下载。" +
-      "仓库和容器运行时中的副本不受影响。",
     jobProgress: "任务进度",
     jobPending: "正在等待其他任务",
     jobNodes: "{{total}} 个节点中已完成 {{done}} 个",
@@ -92,7 +77,6 @@ export const { useText } = defineMessages(
     unavailable: "门户无法通过任何超级节点执行此操作。",
     noSupernode: "此仓库没有超级节点。",
     runOnSupernode: "请改为在超级节点所在的机器上运行：",
-    runOnNodes: "请改为在每个节点上运行以下命令，摘要可通过 sampan agent cache list 查看：。",
     evict: "驱逐",
     evictNamed: "驱逐 {{name}}",
     evictWarning:

@@ -1,4 +1,4 @@
-// Follows a preheat or a removal from the caches to its end.
+// Follows a preheat to its end.
 
 import { Alert, Button, Group, Progress, Stack, Text } from "@mantine/core";
 import type { ApiSwarmJob } from "@sampan/registry/schema";
@@ -16,14 +16,12 @@ import { Reasons } from "./swarm-control.tsx";
 
 interface JobProgressProps {
   readonly started: ApiSwarmJob;
-  /** Nodes carry out a removal that they have received, so that cannot be stopped. */
-  readonly canStop: boolean;
   readonly onClose: () => void;
 }
 
 const isActive = ({ state }: ApiSwarmJob): boolean => state === "pending" || state === "running";
 
-export function JobProgress({ started, canStop, onClose }: JobProgressProps): ReactNode {
+export function JobProgress({ started, onClose }: JobProgressProps): ReactNode {
   const t = useText();
   const common = useCommonText();
   const params = { job: started.id };
@@ -38,7 +36,7 @@ export function JobProgress({ started, canStop, onClose }: JobProgressProps): Re
       {unlisted > 0 && <Text size="sm">{t("moreProblems", { count: unlisted })}</Text>}
       <ErrorAlert error={read.error} onRetry={() => void read.refetch()} />
       <Group justify="flex-end" gap="xs">
-        {canStop && isActive(job) && (
+        {isActive(job) && (
           <Button variant="default" loading={stop.isPending} onClick={() => stop.mutate()}>
             {common("stop")}
           </Button>

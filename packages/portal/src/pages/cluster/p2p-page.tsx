@@ -2,7 +2,7 @@
 
 import { Alert, Button, Paper, SimpleGrid, Stack, Text } from "@mantine/core";
 import type { ApiP2pStatus, ApiP2pTotals } from "@sampan/registry/schema";
-import { Eraser, Flame, Network, Plus, Unplug } from "lucide-react";
+import { Flame, Network, Plus, Unplug } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { Link } from "react-router";
 import { consolePart } from "../../api/console.ts";
@@ -14,7 +14,6 @@ import { EmptyState, Loaded } from "../../components/states.tsx";
 import { useFormats } from "../../components/values.tsx";
 import { HistoryCharts } from "../history/history-charts.tsx";
 import { useText as useActionText } from "./action-messages.ts";
-import { type CacheAction, CacheDialog } from "./cache-dialog.tsx";
 import { DownloadsTable } from "./downloads-table.tsx";
 import { EvictedTable } from "./evicted-table.tsx";
 import { type EvictionChange, EvictionDialog } from "./eviction-dialog.tsx";
@@ -22,6 +21,7 @@ import { live, percent, totalBytes } from "./figures.ts";
 import { JoinSteps } from "./join-steps.tsx";
 import { useText } from "./messages.ts";
 import { NodesTable } from "./nodes-table.tsx";
+import { PreheatDialog } from "./preheat-dialog.tsx";
 import { SupernodesTable } from "./supernodes-table.tsx";
 import { TrafficChart } from "./traffic.tsx";
 
@@ -29,7 +29,7 @@ export function P2pPage(): ReactNode {
   const t = useText();
   const actionText = useActionText();
   const status = useJson("GET /system/p2p", live);
-  const [dialog, setDialog] = useState<CacheAction | "add" | null>(null);
+  const [dialog, setDialog] = useState<"preheat" | "add" | null>(null);
   const close = () => setDialog(null);
   const address = status.data?.supernodes?.find((each) => each.status)?.status?.address;
   const actions = (
@@ -39,13 +39,6 @@ export function P2pPage(): ReactNode {
       </Button>
       {consolePart === null && (
         <>
-          <Button
-            variant="default"
-            leftSection={<Eraser size={15} />}
-            onClick={() => setDialog("remove")}
-          >
-            {actionText("remove")}
-          </Button>
           <Button
             variant="default"
             leftSection={<Flame size={15} />}
@@ -73,9 +66,7 @@ export function P2pPage(): ReactNode {
           <JoinSteps address={address ?? "SUPERNODE"} />
         </Dialog>
       )}
-      {(dialog === "preheat" || dialog === "remove") && (
-        <CacheDialog action={dialog} onClose={close} />
-      )}
+      {dialog === "preheat" && <PreheatDialog onClose={close} />}
     </>
   );
 }

@@ -68,6 +68,7 @@ export * from "./session.ts";
 export * from "./storage.ts";
 export * from "./store.ts";
 export * from "./swarm-actions.ts";
+export * from "./swarm-blocks.ts";
 export * from "./system.ts";
 export * from "./system-policy.ts";
 export * from "./tag-history.ts";

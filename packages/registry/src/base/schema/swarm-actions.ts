@@ -1,4 +1,4 @@
-// What an administrator can make the swarm do: preheats, cache removals, evictions and join tokens.
+// What an administrator can make the swarm do: preheats, evictions and join tokens.
 
 import type { XStatic } from "typebox/schema";
 import { arrayOf, time } from "./api.ts";
@@ -44,19 +44,14 @@ const image = {
   digest: { type: "string", maxLength: 255 },
 } as const;
 
-export const cacheRemovalSchema = {
-  type: "object",
-  required: ["repository"],
-  properties: image,
-} as const;
-export type ApiSwarmImage = XStatic<typeof cacheRemovalSchema>;
-
 export const swarmPreheatSchema = {
   type: "object",
   required: ["repository"],
   /** Without a zone, every connected agent loads the image. */
   properties: { ...image, zone: { type: "string", maxLength: 256 } },
 } as const;
+
+export type ApiSwarmImage = XStatic<typeof swarmPreheatSchema>;
 
 export const swarmJobSchema = {
   type: "object",

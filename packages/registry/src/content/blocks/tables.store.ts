@@ -1,7 +1,7 @@
 // The blocked images (ADR 0079). The records do not depend on repositories, so a block outlives its image.
 
 import type { Reader } from "@sampan/kv/txn";
-import type { Digest } from "@sampan/oci/model";
+import { blockListLimits, type Digest } from "@sampan/oci/model";
 import {
   digest,
   fields,
@@ -14,11 +14,11 @@ import {
 } from "../../base/index.ts";
 
 /** Half of this and of `listDigestsMax` is reserved for the registry's own blocks. */
-export const blocksMax = 2_000;
+export const blocksMax: number = blockListLimits.entriesMax;
 /** The manifests and blobs of one block. Blobs beyond it are left out. */
-export const blockDigestsMax = 1_280;
+export const blockDigestsMax: number = blockListLimits.entryDigestsMax;
 /** The manifests and blobs of all blocks, which every process keeps in memory. */
-export const listDigestsMax = 100_000;
+export const listDigestsMax: number = blockListLimits.digestsMax;
 
 export interface BlockId {
   /** The account or the endpoint through which the block came. It is empty for the registry's own. */

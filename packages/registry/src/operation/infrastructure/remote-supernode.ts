@@ -121,7 +121,7 @@ export interface Shape {
 }
 
 /** One malformed report must not fail the response that also holds the others. */
-function fits({ type, required = [], properties, items }: Shape, value: unknown): boolean {
+export function fits({ type, required = [], properties, items }: Shape, value: unknown): boolean {
   if (items) return Array.isArray(value) && value.every((item) => fits(items, item));
   if (value === null || typeof value !== (type === "integer" ? "number" : type)) return false;
   return Object.entries(properties ?? {}).every(([name, shape]) => {

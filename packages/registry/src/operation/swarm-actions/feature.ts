@@ -1,10 +1,9 @@
-// Lets administrators preheat images, empty caches, evict nodes and create join tokens. The supernodes
+// Lets administrators preheat images, evict nodes and create join tokens. The supernodes
 // do the work, through the job API that `sampan preheat` also calls.
 
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import { type Feature, withDeps } from "../../access/index.ts";
-import type { BlobStore } from "../../base/index.ts";
 import { swarmJobRoutes } from "./jobs.api.ts";
 import { swarmNodeRoutes } from "./nodes.api.ts";
 import { createSupernodes, type JobPorts } from "./supernodes.ts";
@@ -13,7 +12,6 @@ export type { JobPorts } from "./supernodes.ts";
 
 interface SwarmActionsDeps {
   readonly store: Store;
-  readonly blobs: BlobStore;
   readonly jobPorts?: JobPorts | undefined;
 }
 
@@ -22,9 +20,9 @@ const noPorts: JobPorts = { remote: null, builtIn: () => null, registryName: () 
 
 export function createSwarmActionsFeature(
   env: Env,
-  { store, blobs, jobPorts = noPorts }: SwarmActionsDeps,
+  { store, jobPorts = noPorts }: SwarmActionsDeps,
 ): Feature {
   const supernodes = createSupernodes(env, jobPorts);
-  const deps = { store, blobs, supernodes, registryName: jobPorts.registryName };
+  const deps = { store, supernodes, registryName: jobPorts.registryName };
   return { routes: [...withDeps(deps, swarmJobRoutes), ...withDeps(deps, swarmNodeRoutes)] };
 }

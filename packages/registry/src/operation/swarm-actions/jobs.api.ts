@@ -1,4 +1,4 @@
-// Preheats an image of this registry on the swarm's nodes, or removes it from their caches.
+// Preheats an image of this registry on the swarm's nodes.
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
@@ -15,8 +15,6 @@ import {
 import {
   type ApiSwarmImage,
   type ApiSwarmJob,
-  type BlobStore,
-  cacheRemovalSchema,
   pathParams,
   readReasonToWait,
   swarmJobSchema,
@@ -24,13 +22,11 @@ import {
   waitingText,
 } from "../../base/index.ts";
 import { type ManifestOf, reasonToRefuse, statManifest } from "../../content/index.ts";
-import { digestsMax, listImageDigests } from "./image-digests.ts";
 import { summarizeJob } from "./job-summary.ts";
 import { type JobPort, type Supernodes, whyUnusable } from "./supernodes.ts";
 
 export interface SwarmJobDeps {
   readonly store: Store;
-  readonly blobs: BlobStore;
   readonly supernodes: Supernodes;
   readonly registryName: () => string;
 }
@@ -88,37 +84,6 @@ export const swarmJobRoutes = [
         timeout: preheatSecondsMax * 1e9,
       };
       return jobReply(port, await port.call("POST", jobsPath, { type: "preheat", args }), 201);
-    },
-  }),
-  route({
-    operation: "sampanRemoveFromCaches",
-    method: "POST",
-    path: `${base}/cache-removals`,
-    access,
-    audit: "job",
-    schema: { body: cacheRemovalSchema, reply: swarmJobSchema },
-    async handle(context, { body }, { blobs, supernodes }: SwarmJobDeps) {
-      const image = await read(context, (reader) => findImage(reader, body));
-      if (!image.ok) return image.error;
-      const name = `${image.value.repository}@${image.value.digest}`;
-      const refuse = (cause: string) =>
-        failed("precondition", `cannot remove ${name} from the caches: ${cause}`);
-      const digests = await read(context, (reader) => listImageDigests(reader, blobs, image.value));
-      if (digests === null) {
-        return refuse(
-          `it has over ${digestsMax} manifests and blobs; remove one platform at a time`,
-        );
-      }
-      const surveyed = await supernodes.survey();
-      const port = surveyed.find((each) => each.access === "all")?.port;
-      if (port === undefined) {
-        return refuse(`${whyUnusable(surveyed)}; run \`sampan agent cache remove\` on each node`);
-      }
-      return jobReply(
-        port,
-        await port.call("POST", "/nodes/cache-removals", { name, digests }),
-        201,
-      );
     },
   }),
   route({

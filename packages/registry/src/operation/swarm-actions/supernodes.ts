@@ -90,7 +90,7 @@ export function createSupernodes(env: Env, { remote, builtIn }: JobPorts): Super
 
 /**
  * Once a supernode that allows every action has responded, the others get `graceMs`. One that is later is
- * left out, and gets an eviction or a removal from the others.
+ * left out, and gets an eviction from the others.
  */
 export async function surveyAll(env: Env, ports: readonly JobPort[]): Promise<Surveyed[]> {
   const answers = new Map<JobPort, Surveyed>();

@@ -71,7 +71,6 @@ const samples: Readonly<Record<string, (targets: Targets) => Sample>> = {
   sampanUpdateImportLedger: () => ({ body: { entries: [] } }),
   sampanRotateKey: () => ({ params: { kind: "master" }, body: {} }),
   sampanPreheatImage: () => ({ body: { repository: "library/app", tag: "v1" } }),
-  sampanRemoveFromCaches: () => ({ body: { repository: "library/app", tag: "v1" } }),
   sampanCreateJoinToken: () => ({ body: { hours: 1 } }),
   sampanMuteFinding: () => ({ body: { check: "check-failed", seconds: 60, reason: "a test" } }),
   sampanUnmuteFinding: () => ({ query: "check=check-failed" }),
