@@ -338,7 +338,8 @@ test("immutable tags may be several patterns", async (context) => {
 test("an artifact shows its last pull time", async (context) => {
   const times = { push_time: "2026-01-30T10:00:00.123Z", pull_time: "2026-01-31T10:00:00.123Z" };
   const path = "/projects/team-a/repositories/app/artifacts/1.0";
-  const query = "with_tag=true&with_label=true&with_accessory=true&with_scan_overview=true";
+  const query =
+    "with_tag=true&with_label=true&with_accessory=true&with_scan_overview=true&with_running=true";
   const check = await checker(context, {
     [`GET ${path}?${query}&with_signature=true&with_lazy_pull=true`]: times,
   });
@@ -349,7 +350,8 @@ test("--json has no pull time for what was never pulled", async (context) => {
   const never = { pull_time: "0001-01-01T00:00:00.000Z" };
   const artifact = { ...never, tags: [{ name: "fresh", ...never }] };
   const get = "GET /projects/team-a/repositories/app/artifacts/1.0";
-  const query = "with_tag=true&with_label=true&with_accessory=true&with_scan_overview=true";
+  const query =
+    "with_tag=true&with_label=true&with_accessory=true&with_scan_overview=true&with_running=true";
   const check = await checker(context, {
     [`${get}?${query}&with_signature=true&with_lazy_pull=true`]: artifact,
   });

@@ -455,7 +455,8 @@ export {
 export { applyReports } from "./running/reports.store.ts";
 export { runningDigestsOf } from "./running/running.store.ts";
 export { type RunningTotals, runningTotals, startedDigests } from "./running/tables.store.ts";
-export { apiRunning, maySeeNodes, readRunning, repositoryTest } from "./running/where.api.ts";
+export { apiRunning, maySeeNodes, readRunning } from "./running/totals.api.ts";
+export { repositoryTest } from "./running/where.api.ts";
 export * as contentTableFiles from "./table-files.ts";
 export {
   type History,

@@ -31,7 +31,7 @@ export const { useText: useRunningText } = defineMessages(
     noneHint: "Only the projects that you can read are covered.",
     noReports: "No node reports its containers",
     noReportsHint:
-      "Nothing is known to run. Give the agents their runtime's socket, or enable the reporter in the Helm chart.",
+      "Nothing is known to run. Give the agents their runtime's socket, or enable the chart's reporter.",
     gaps: "Some running images are not covered",
     notScannedCount: "Not scanned: {{number}}",
     unknownCount: "Unknown, because this registry does not have them: {{number}}",

@@ -23,7 +23,7 @@ import { lazyPullStates } from "../lazy-pull/status.ts";
 import type { ListedManifest } from "../manifests/manifests.ts";
 import { readModelFormats } from "../manifests/model-formats.ts";
 import { readPullTimes } from "../pulls/pulls.store.ts";
-import { readRunning } from "../running/where.api.ts";
+import { readRunning } from "../running/totals.api.ts";
 import { listTimedTags, type TimedTag } from "../tags/tags.ts";
 import { accessoriesOf } from "./accessories/accessories.store.ts";
 import { apiAccessory } from "./accessories/accessory.api.ts";

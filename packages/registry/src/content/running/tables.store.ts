@@ -71,7 +71,7 @@ export const runningTotals: Table<Digest, RunningTotals> = table({
   },
 });
 
-/** The digests that ran nowhere before, by the transaction that added them. The scanner takes them from here. */
+/** The digests that ran nowhere before, by the transaction that added them. The scanner removes them. */
 export const startedDigests: Table<bigint, { readonly digests: readonly Digest[] }> = table({
   prefix: ["running", 16],
   key: u64,

@@ -7,7 +7,6 @@ import {
   type ApiRequest,
   type Context,
   failed,
-  type Identity,
   type PageQuery,
   pagedReply,
   pageOf,
@@ -16,14 +15,11 @@ import {
   reachableProjects,
   read,
   route,
-  subjectIn,
   unauthorized,
 } from "../../access/index.ts";
 import {
-  type ApiRunning,
   type ApiRunningNodes,
   isoTime,
-  mayInSystem,
   pathParams,
   projectOf,
   runningNodesSchema,
@@ -34,46 +30,10 @@ import {
   artifactParams,
   artifactPath,
 } from "../artifacts/path-params.api.ts";
-import type { ManifestOf } from "../manifests/manifest-records.ts";
 import { findHolders } from "./holders.store.ts";
-import { countNodes, isReported, listNodes } from "./nodes.store.ts";
-import { runningDigestsOf, runningDigestsOfMany } from "./running.store.ts";
-
-const nodeNamesMax = 10;
-
-export async function maySeeNodes(reader: Reader, identity: Identity): Promise<boolean> {
-  return mayInSystem(await subjectIn(reader, identity, null), "running:list");
-}
-
-/** `digests` are those under which the inventory has one artifact. */
-export async function apiRunning(
-  reader: Reader,
-  digests: readonly Digest[],
-  { withNames }: { readonly withNames: boolean },
-): Promise<ApiRunning> {
-  const [counts, nodes] = await Promise.all([
-    countNodes(reader, digests),
-    withNames ? listNodes(reader, digests, nodeNamesMax) : null,
-  ]);
-  return nodes === null ? counts : { ...counts, node_names: nodes.map(({ name }) => name) };
-}
-
-/**
- * Returns the totals of each manifest, whose reads share their round trips. The list is empty for a visitor,
- * and if no node reports, because zero would then read as "it does not run".
- */
-export async function readRunning(
-  reader: Reader,
-  identity: Identity,
-  manifests: readonly ManifestOf[],
-): Promise<ApiRunning[]> {
-  if (identity.type === "anonymous" || !(await isReported(reader))) return [];
-  const [all, withNames] = await Promise.all([
-    runningDigestsOfMany(reader, manifests),
-    maySeeNodes(reader, identity),
-  ]);
-  return Promise.all(all.map((digests) => apiRunning(reader, digests, { withNames })));
-}
+import { countNodes, listNodes } from "./nodes.store.ts";
+import { runningDigestsOf } from "./running.store.ts";
+import { maySeeNodes } from "./totals.api.ts";
 
 /** Returns a test for the repositories that the caller reaches in any of the projects. */
 export function repositoryTest(

@@ -1,4 +1,4 @@
-// Lists the running images in the projects whose reports the caller may read, and those that no repository has.
+// Lists the running images whose reports the caller may read, and those that no repository has.
 
 import type { Reader } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";

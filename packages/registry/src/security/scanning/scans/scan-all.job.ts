@@ -1,7 +1,7 @@
 // Scans all artifacts. The job walks the running images, and then all manifests in key order. It keeps a
-// bounded number of scans in the queue, so that a scan on push never waits behind the whole registry. Its position is
-// stored with each scan that it queues, so it resumes after a restart. The same job gives their first scan to
-// the older images of a project that starts to block.
+// bounded number of scans in the queue, so that a scan on push never waits behind the whole registry.
+// Its position is stored with each scan that it queues, so it resumes after a restart. The same job
+// gives their first scan to the older images of a project that starts to block.
 
 import { err, IoError, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";

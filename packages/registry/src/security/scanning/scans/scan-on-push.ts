@@ -1,7 +1,8 @@
-// Scans what is pushed or copied into a project that has `auto_scan`. An image that already has a
-// result is not scanned again when it gets another tag. In any project, an index of scanned images
-// gets an overview, an image that already runs is scanned, and so is a restored image that had a result.
-// If a project with `auto_scan` also blocks, a change of its settings or of the minimums scans the images that it had before.
+// Scans what is pushed or copied into a project that has `auto_scan`. An image that already has a result
+// is not scanned again when it gets another tag. In any project, an index of scanned images gets an
+// overview, an image that already runs is scanned, and so is a restored image that had a result. If a
+// project with `auto_scan` also blocks, a change of its settings or of the minimums scans the images
+// that it had before.
 
 import type { Reader } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
