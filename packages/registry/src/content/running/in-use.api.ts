@@ -38,7 +38,7 @@ import type { EntryFilter } from "../trash/entries/search.store.ts";
 import { runningManifests, runningMembers } from "./in-use.store.ts";
 import { runningDigestsOf, runsAnything } from "./running.store.ts";
 import { imageNodes, reportedNodes, runningTotals } from "./tables.store.ts";
-import { maySeeNodes } from "./where.api.ts";
+import { maySeeNodes } from "./totals.api.ts";
 
 export const inUseRoutes = [
   route({
