@@ -41,6 +41,7 @@ import { benchLargeFile } from "./p2p/large.ts";
 import { benchLinks } from "./p2p/links.ts";
 import { benchOneNode } from "./p2p/one.ts";
 import { benchRollout } from "./p2p/rollout/rollout.ts";
+import { benchRunning } from "./p2p/running.ts";
 import { benchSimulatedSwarm } from "./p2p/simulated.ts";
 import { benchSmall } from "./p2p/small.ts";
 import { benchSwarm } from "./p2p/swarm.ts";
@@ -95,6 +96,7 @@ const benches: Record<string, (options: BenchOptions) => Promise<Row[]>> = {
   "p2p-large": benchLargeFile,
   "p2p-one": benchOneNode,
   "p2p-rollout": benchRollout,
+  "p2p-running": benchRunning,
   "p2p-simulated": benchSimulatedSwarm,
   "p2p-small": benchSmall,
   "p2p-update": benchUpdate,
@@ -176,6 +178,7 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   p2p-rollout    new agents pull 15 layers of 300 MB in all over unlimited links, and then a second image
                  (needs root); peers: direct and 0.6.0 (default), dragonfly (default if BENCH_DRAGONFLY is
                  set; see p2p-large), none (--only first or later)
+  p2p-running    5,000 light agents report 50 containers each: CPU time at rest, and searches
   p2p-simulated  swarms of 100 to 15,000 nodes with faults, compared with the lower bound
   p2p-small      1 KB through an agent; a supernode with 5,000 nodes, and 1,000 concurrent requests
   p2p-update     containerd on --nodes N downloads the second version of an image, compared with 0.6.0

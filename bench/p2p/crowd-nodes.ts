@@ -4,8 +4,8 @@
 
 import { join } from "node:path";
 import { createNodeEnv } from "@sampan/env/node";
-import { joinCluster } from "@sampan/p2p/identity";
-import { type BlobRequest, createDialer, type Link } from "@sampan/p2p/wire";
+import type { BlobRequest, Link } from "@sampan/p2p/wire";
+import { linkLightNode } from "./light-node.ts";
 
 /** From parent to child: `requesters` nodes must request the blob. */
 export interface Ask {
@@ -20,9 +20,6 @@ export type CrowdMessage =
 const joinsAtOnce = 32;
 const [address = "", token = "", directory = "", count = ""] = process.argv.slice(2);
 const env = createNodeEnv({ service: "bench", log: { level: "error", format: "json" } });
-// These nodes serve nothing, so they advertise an unused port.
-const introduction = () => ({ name: "bench", address: ":9", zone: "" });
-const { signal } = new AbortController();
 const links: Link[] = [];
 const answered = new Map<Link, (isFound: boolean) => void>();
 
@@ -39,9 +36,7 @@ say({ type: "linked" });
 process.on("message", (ask: Ask) => void askAll(ask));
 
 async function linkOne(folder: string): Promise<Link> {
-  const member = await joinCluster(env, { address, token, directory: folder });
-  const dialer = createDialer(env, () => member.identity(), introduction);
-  const link = await dialer.dial(address, { role: "supernode" }, signal);
+  const link = await linkLightNode(env, { address, token, directory: folder }, "bench");
   link.receive((message) => {
     if (message.type === "found" || message.type === "refused") {
       answered.get(link)?.(message.type === "found" && message.content.length > 0);

@@ -44,6 +44,7 @@ export async function startSupernode(
   directory: string,
   address: string,
   program = sampanProgram,
+  settings: Readonly<Record<string, string>> = {},
 ): Promise<Running> {
   const admin = await freeAddress();
   mkdirSync(join(directory, "data"), { recursive: true });
@@ -56,6 +57,7 @@ export async function startSupernode(
       SAMPAN_DATA: join(directory, "data"),
       SAMPAN_SUPERNODE_LISTEN: address,
       SAMPAN_ADMIN_LISTEN: admin,
+      ...settings,
       SAMPAN_LOG_LEVEL: "warn",
     },
     url: `http://${admin}`,

@@ -456,7 +456,7 @@ p2p:
     cache: ""
     # containerd's content store, such as /var/lib/containerd/io.containerd.content.v1.content. The agent shares its layers instead of keeping copies.
     contentStore: ""
-    # CRI socket for `sampan preheat --pull`, such as /run/containerd/containerd.sock. It gives the agent control of the node.
+    # CRI socket for reporting running images and for `sampan preheat --pull`, such as /run/containerd/containerd.sock. It gives the agent control of the node.
     runtimeSocket: ""
     ports:
       # Port of the registry mirror, on the node's loopback address.

@@ -49,6 +49,7 @@ import { huggingFace } from "./swarm/hugging-face.ts";
 import { agentOutage } from "./swarm/outage.ts";
 import { preheat } from "./swarm/preheat.ts";
 import { preheatPull } from "./swarm/preheat-pull.ts";
+import { running } from "./swarm/running.ts";
 import { upgrades } from "./swarm/upgrade.ts";
 import { recovery } from "./trust/recovery.ts";
 import { trust } from "./trust/trust.ts";
@@ -65,6 +66,7 @@ const parts: Readonly<Record<string, readonly Client[]>> = {
   ],
   swarm: [
     ...[agent, agentOutage, dockerEngine, dfget, huggingFace, preheat, preheatPull, ...upgrades],
+    running,
     ...[lazyStargz, lazyManager, lazyTrees, lazyPodman],
   ],
   // Chromium aborts its requests when an interface changes, so it must not follow a container.
@@ -103,6 +105,7 @@ The names minio and traefik put those servers behind and before a registry; --sh
 The name memory-limit runs MEMORY_TRANSFERS (200) pushes and pulls in 256 MiB; --short omits it.
 The name doctor runs sampan doctor and sampan login behind a misconfigured nginx.
 The name dfget downloads files from HTTP, FTP and S3 servers, directly and through the swarm.
+The name running runs containers and pods beside an agent, and checks that retention spares their images.
 The name scan compares the findings for a Debian image with Trivy's, and tests the pull gate.
 It includes scan-peers, which compares images of real packages with Syft, Trivy and osv-scanner.
 The name trust signs images with cosign and notation-go, and tests the signature gate.

@@ -26,6 +26,8 @@ export interface Containerd {
 
 /** The name under which `hosts.toml` maps the registry, as a cluster would name it. */
 export const mappedHost = "images.example";
+/** A test that runs pods must import an image under this name. */
+export const pauseImage = "localhost/pause:1";
 
 /**
  * If `maps` is false, no `hosts.toml` is written and containerd resolves registries by name only.
@@ -81,6 +83,8 @@ state = "${join(folder, "state")}"
 
 [plugins."io.containerd.grpc.v1.cri"]
   disable_tcp_service = true
+  sandbox_image = "${pauseImage}"
+  restrict_oom_score_adj = true
 
 [plugins."io.containerd.grpc.v1.cri".registry]
   config_path = "${hostsFolder}"

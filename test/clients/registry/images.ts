@@ -3,7 +3,7 @@
 
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import type { TestImage, TestIndex } from "@sampan/oci/testing";
+import type { TestImage, TestIndex, TestLayer } from "@sampan/oci/testing";
 import {
   buildImage,
   buildLayer,
@@ -64,7 +64,7 @@ export function createImageSet(seed: number, largeMB: number): ImageSet {
   };
 }
 
-async function writeImage(
+export async function writeImage(
   folder: string,
   name: string,
   image: TestImage | TestIndex,
@@ -74,7 +74,7 @@ async function writeImage(
   return { path, tag: "v1", digest: image.manifest.digest };
 }
 
-async function busyboxLayer() {
+export async function busyboxLayer(): Promise<TestLayer> {
   const bytes = await readFile(busyboxPath);
   return buildLayer([
     { type: "folder", path: "bin" },
