@@ -43,7 +43,11 @@ const add = verb<{ reason: string }>({
     const { body: block } = await call.server.demand("POST /system/blocks", {
       body: { image: imageIn(call, given), reason: call.options.reason },
     });
-    const text = `blocked ${nameOf(block)}\nTo see which nodes have not confirmed it, run: sampan block pending ${block.digest}\nTo undo this, run: sampan block remove ${block.digest}`;
+    const text = [
+      `blocked ${nameOf(block)}`,
+      `To see which nodes have not confirmed it, run: sampan block pending ${block.digest}`,
+      `To undo this, run: sampan block remove ${block.digest}`,
+    ].join("\n");
     printDone(call, { text, json: block, name: block.digest });
     for (const warning of block.warnings ?? []) warn(call.terminal, warning);
   },

@@ -1,9 +1,8 @@
 // The list of blocked images that a registry sends to its supernodes, and they to their agents.
 
 import { hash } from "node:crypto";
-import { err, ok, type Result } from "@sampan/env";
-import { isObject } from "@sampan/env/parse";
 import { type Digest, parseDigest } from "./digest.ts";
+import { err, ok, type Result } from "./result.ts";
 
 export const blockListLimits = {
   entriesMax: 2_000,
@@ -63,7 +62,7 @@ export function blockEntryKey({ digest, prefixes, manifests, blobs }: BlockEntry
 /** Checks parsed JSON against the limits, and drops unknown fields. */
 export function parseBlockList(value: unknown): Result<SwarmBlockList, string> {
   const { entriesMax, entryDigestsMax, digestsMax, nameBytesMax, versionMax } = blockListLimits;
-  const { id, version, registry, entries } = isObject(value) ? value : {};
+  const { id, version, registry, entries } = fieldsOf(value);
   if (typeof id !== "string" || !/^[\w-]+$/.test(id) || id.length !== blockKeyBytes)
     return err("the list's ID is invalid");
   if (!Number.isInteger(version) || Number(version) < 1 || Number(version) > versionMax)
@@ -83,11 +82,14 @@ function blockEntryOf({ digest, prefixes, manifests, blobs }: BlockEntry): Block
   return { digest, prefixes, manifests, blobs };
 }
 
+function fieldsOf(value: unknown): Readonly<Record<string, unknown>> {
+  return Object(value);
+}
+
 function isEntry(value: unknown): value is BlockEntry {
-  if (!isObject(value)) return false;
-  const lists = [[value["digest"]], value["manifests"], value["blobs"]];
+  const { digest, prefixes, manifests, blobs } = fieldsOf(value);
+  const lists = [[digest], manifests, blobs];
   const isDigest = (text: unknown): boolean => typeof text === "string" && parseDigest(text).ok;
-  const { prefixes } = value;
   const fits = Array.isArray(prefixes) && prefixes.length <= blockListLimits.prefixesMax;
   return (
     fits && prefixes.every(isName) && lists.every((it) => Array.isArray(it) && it.every(isDigest))

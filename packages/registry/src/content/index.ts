@@ -324,7 +324,6 @@ export {
   createManifestKinds,
   hasAccessoryLayers,
   type ManifestKinds,
-  readStoredManifest,
 } from "./manifests/manifest-kinds.ts";
 export {
   keysOfPush,

@@ -517,8 +517,9 @@ export const settings = {
   preheatManagesNodes: setting(toggle, {
     default: "false",
     description:
-      "Let holders of the preheat token create join tokens, evict nodes and lift the blocks of other registries. The " +
-      "portal's buttons need this for a supernode that is not part of the registry's process.",
+      "Let holders of the preheat token create join tokens, evict nodes and lift the blocks of other " +
+      "registries. The portal's buttons need this for a supernode " +
+      "that is not part of the registry's process.",
   }),
   drainTimeout: setting(duration({ min: "0s", max: "1h" }), {
     default: "30s",
