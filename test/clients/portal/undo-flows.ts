@@ -2,6 +2,7 @@
 // flows build on one another.
 
 import { deepEqual, equal } from "node:assert/strict";
+import { changesOf, nodeImagesOf } from "@sampan/oci/model";
 import { emptyRetentionPolicy, encodeRetentionRule } from "@sampan/registry/schema";
 import { createTestKey } from "@sampan/trust/testing";
 import type { Locator, Page } from "playwright-core";
@@ -206,6 +207,33 @@ export const undoFlows: readonly TabCheck[] = [
       await page.getByRole("checkbox", { name: "Overwrite newer tags" }).check();
       await runRestore(page);
       await expectProd(site, good);
+    },
+  },
+  {
+    name: "names the nodes of a running image before it is deleted or purged",
+    user: "admin",
+    async run({ page }, { site }) {
+      const image = buildDemoImage({ name: "live/app", version: "1", runtime: "base" });
+      await site.create("/projects", { project_name: "live" });
+      await site.registry.push("live/app", image, "prod");
+      const node = "<b>worker</b>";
+      const running = nodeImagesOf([{ digest: image.manifest.digest, image: "app", name: "web" }]);
+      const reports = [{ node: "live", name: node, ...changesOf(null, running) }];
+      await site.api.send("POST", "/running/reports", { reports });
+      const confirm = async (row: string, item: string, label: string) => {
+        const dialog = await choose(page, row, item);
+        await dialog.getByText(`on 1 node: ${node}`).waitFor();
+        await submit(dialog, label);
+      };
+      await page.goto("/projects/live");
+      await confirm("live/app", "Delete", "Cancel");
+      await link(page, "live/app").click();
+      await confirm("prod", "Remove tag", "Cancel");
+      await confirm("prod", "Delete artifact", "Delete");
+      await page.goto("/projects/live/trash");
+      await confirm("prod", "Delete permanently", "Delete permanently");
+      deepEqual(await site.api.read("/projects/live/trash"), []);
+      await site.api.send("DELETE", "/running/nodes?node=live");
     },
   },
 ];
