@@ -32,6 +32,8 @@ export class PodWatch {
   readonly #api: Pick<PodApi, "send" | "watch">;
   /** The containers of each pod by its UID, on each node that has any. */
   readonly #nodes = new Map<string, Map<string, readonly RunningContainer[]>>();
+  /** The pods from before a list that is not complete. A restarting container may not name its digest. */
+  #unlisted: Map<string, readonly RunningContainer[]> | null = null;
   #containers = 0;
   #changed = new Set<string>();
   /** The resource version that `#nodes` reflects. Null until a list is complete. */
@@ -87,6 +89,7 @@ export class PodWatch {
 
   async #list(signal: AbortSignal): Promise<string> {
     for (const node of this.#nodes.keys()) this.#changed.add(node);
+    this.#unlisted ??= new Map([...this.#nodes.values()].flatMap((pods) => [...pods]));
     this.#nodes.clear();
     this.#containers = 0;
     for (let next = "", limit = pagePodsMax; ;) {
@@ -108,6 +111,7 @@ export class PodWatch {
       for (const pod of items ?? []) this.#update(pod, false);
       if (!metadata.continue) {
         this.#isCurrent = true;
+        this.#unlisted = null;
         return metadata.resourceVersion;
       }
       next = metadata.continue;
@@ -154,7 +158,7 @@ export class PodWatch {
     const { uid } = pod.metadata;
     const pods = this.#nodes.get(node) ?? new Map<string, readonly RunningContainer[]>();
     const earlier = pods.get(uid) ?? [];
-    const containers = isDeleted ? [] : containersOf(pod, earlier);
+    const containers = isDeleted ? [] : containersOf(pod, this.#unlisted?.get(uid) ?? earlier);
     if (earlier.length + containers.length === 0) return;
     const total = this.#containers + containers.length - earlier.length;
     if (total > containersMax) {

@@ -7,6 +7,7 @@ import {
   type NodeReport,
   type RunningImage,
   runningImagesMax,
+  runningNameBytesMax,
 } from "@sampan/oci/model";
 import { type CommitFailure, runTransaction } from "../../base/index.ts";
 import {
@@ -24,6 +25,8 @@ export const confirmedStepMs = 4 * 60_000;
 /** Each change writes up to three keys, and up to 3 KiB. A node always fits in a transaction of its own. */
 const changesTogetherMax = 1_000;
 const nodesTogetherMax = 250;
+/** Further containers are only counted. */
+const containerNamesBytesMax = 1_280;
 
 export interface Applied {
   /** The nodes whose reports do not follow the stored state. Their source must send the whole list. */
@@ -113,8 +116,18 @@ async function plan(
     : [];
   const changes = new Map<Digest, RunningImage | null>(before.map(({ digest }) => [digest, null]));
   for (const image of report.state === null ? [] : report.images)
-    changes.set(image.digest, image.count > 0 ? image : null);
+    changes.set(image.digest, image.count > 0 ? fitted(image) : null);
   return { id, report, stored, changes };
+}
+
+/** JSON needs up to six bytes for a character, so names within their limit can still fill a transaction. */
+function fitted(image: RunningImage): RunningImage {
+  const bytesOf = (value: unknown): number => Buffer.byteLength(JSON.stringify(value));
+  const containers = [...image.containers];
+  while (bytesOf(containers) > containerNamesBytesMax) containers.pop();
+  let { name } = image;
+  while (bytesOf(name) > bytesOf("") + runningNameBytesMax) name = name.slice(0, name.length / 2);
+  return { ...image, name, containers };
 }
 
 async function write(

@@ -84,3 +84,18 @@ worldTest("full nodes fit in transactions, and one image more is refused", {}, a
   deepEqual((await apply("a", report("n", other, more))).tooLarge, ["n"]);
   deepEqual(await totals(1_000, 1_000 + runningImagesMax), [[2, 2], null]);
 });
+
+worldTest("names that JSON must escape do not overfill a transaction", {}, async (world) => {
+  const { apply, totals } = inventoryOf(world);
+  const node = "n".repeat(320);
+  const whole = (from: number, name: string): NodeReport => {
+    const containers = Array.from({ length: 8 }, () => name);
+    const digests = range(from, runningImagesMax).map(digestOf);
+    const images = digests.map((digest) => ({ digest, name, count: 8, containers }));
+    return { node, name, since: null, state: String(from), images };
+  };
+  for (const [at, letter] of ["\x01", '"', "a", "b"].entries()) {
+    await apply("a", whole(at * 1_000, letter.repeat(letter === "b" ? 316 : 320)));
+    deepEqual(await totals(at * 1_000), [[1, 8]]);
+  }
+});
