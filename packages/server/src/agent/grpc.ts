@@ -39,12 +39,12 @@ export function encodeField(number: number, content: Buffer | string): Buffer {
 
 /** Returns the messages of the response. Throws IoError `refused` with the service's error and status. */
 export async function call(
-  socket: string,
+  to: string | { readonly socket: string; readonly namespace: string | undefined },
   path: string,
   message: Buffer,
   signal: AbortSignal,
-  namespace = kubeletNamespace,
 ): Promise<Buffer[]> {
+  const { socket, namespace = kubeletNamespace } = typeof to === "string" ? { socket: to } : to;
   const connection = createConnection(socket);
   const session = connect("http://localhost", { createConnection: () => connection });
   try {

@@ -35,7 +35,7 @@ export function createRuntimeListing(
       (namespace: string): Send =>
       (method, request = encode()) =>
         withAnySignal([signal, AbortSignal.timeout(callTimeoutMs)], async (until) => {
-          const frames = await call(socket, `/${method}`, request, until, namespace);
+          const frames = await call({ socket, namespace }, `/${method}`, request, until);
           return new Message(Buffer.concat(frames));
         });
     const send = sendIn(kubeletNamespace);
