@@ -309,7 +309,7 @@ interface Observed
   readonly source: Source;
 }
 
-/** Creates what reports this node's condition, pulls and containers. Reads of `counted` are added to the pulls. */
+/** Creates what reports this node's condition, pulls and containers. Reads of `counted` count as pulls. */
 function createReporters(
   env: Env,
   observed: Observed,

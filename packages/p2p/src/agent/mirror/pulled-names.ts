@@ -164,7 +164,7 @@ export async function openPulledNames(
   return { names, logins, flush: () => names.flush().then(() => logins.flush()) };
 }
 
-/** Returns the repositories that runtimes have pulled from. It changes nothing, so the agent may be running. */
+/** Returns the repositories that runtimes have pulled from. It only reads, so the agent may be running. */
 export async function readPulledNames(cache: string): Promise<Origin[]> {
   const files = await Array.fromAsync(readRecordFiles(join(cache, "names"), nameFormat));
   return files.flatMap(({ record }) => record?.origins ?? []);

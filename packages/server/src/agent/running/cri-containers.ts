@@ -8,7 +8,7 @@ import { type KnownContainer, type Send, validDigests } from "./known-containers
 
 const exited = 2;
 const sandboxReady = 0;
-/** Several indexes and manifests may have the same configuration, and the runtime does not tell them apart. */
+/** Several indexes and manifests may have one configuration, and the runtime does not tell them apart. */
 const digestsMax = 8;
 
 /** `known` has the earlier results by ID, because the runtime may have removed an image since. */
