@@ -86,7 +86,11 @@ async function runPod(kube: Kubectl, options: PodOptions): Promise<PodOutcome> {
   return outcome;
 }
 
-function restrictedPod(name: string, { image, command, node, pullSecret }: PodOptions): object {
+export function restrictedPod(
+  name: string,
+  { image, command, node, pullSecret }: PodOptions,
+  restartPolicy: "Never" | "Always" = "Never",
+): object {
   const securityContext = {
     runAsNonRoot: true,
     runAsUser: 65532,
@@ -100,7 +104,7 @@ function restrictedPod(name: string, { image, command, node, pullSecret }: PodOp
     metadata: { name },
     spec: {
       nodeName: node,
-      restartPolicy: "Never",
+      restartPolicy,
       terminationGracePeriodSeconds: 1,
       imagePullSecrets: pullSecret === undefined ? [] : [{ name: pullSecret }],
       containers: [{ name: "main", image, command, imagePullPolicy: "Always", securityContext }],
