@@ -5,7 +5,8 @@ import { type Api, check, codeOf } from "../../access/api/testing/api-world.ts";
 import { auditEntries } from "../../access/api/testing/audit-entries.ts";
 import { basic } from "../../access/auth/testing/auth-world.ts";
 import { withSnapshot } from "../../base/index.ts";
-import { blocksMax, type Call, createBlockGate, reasonToRefuse } from "../../content/index.ts";
+import { blocksMax } from "../../content/blocks/tables.store.ts";
+import { type Call, createBlockGate, reasonToRefuse } from "../../content/index.ts";
 import { readPages } from "../../remote/blocks/pages.store.ts";
 
 const blocks = "/api/v2.0/system/blocks";
