@@ -2602,6 +2602,7 @@ paths:
                             - had-layers
                             - lazy
                             - preheated
+                            - in-runtime
                           type: string
                         start_time:
                           format: date-time
@@ -2737,6 +2738,7 @@ paths:
                         - had-layers
                         - lazy
                         - preheated
+                        - in-runtime
                       type: string
                     start_time:
                       format: date-time
@@ -4770,6 +4772,8 @@ paths:
                         digest:
                           pattern: ^(sha256:[0-9a-f]{64}|sha512:[0-9a-f]{128})$
                           type: string
+                        foreign:
+                          type: boolean
                         hops:
                           maximum: 255
                           minimum: 0
@@ -14010,6 +14014,8 @@ paths:
                           digest:
                             pattern: ^(sha256:[0-9a-f]{64}|sha512:[0-9a-f]{128})$
                             type: string
+                          foreign:
+                            type: boolean
                           hops:
                             maximum: 255
                             minimum: 0

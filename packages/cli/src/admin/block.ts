@@ -35,7 +35,7 @@ const add = verb<{ reason: string }>({
     "Block an image. The registry, its replicas and all agents refuse its digest and those of its " +
     "platforms, in every repository. The image may be deleted already. No container is stopped.",
   options: [
-    { flags: "--reason <TEXT>", means: "why; everyone who may pull can read it", required: true },
+    { flags: "--reason <TEXT>", means: "why; those who may pull the image see it", required: true },
   ],
   quiet: "the digest",
   examples: ["sampan block add team-a/app:1.0 --reason 'CVE-2026-1234, use 1.1'"],

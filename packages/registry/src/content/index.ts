@@ -99,6 +99,7 @@ export { mayHoldProgram } from "./blobs/programs.ts";
 export {
   addBlock,
   type BlockChange,
+  type BlockRefusal,
   changeBlocks,
   liftBlock,
   mergeDigests,
@@ -109,13 +110,13 @@ export { findBlockTarget } from "./blocks/contents.store.ts";
 export { createBlockGate, reasonToRefuse } from "./blocks/gate.ts";
 export {
   type Block,
-  type BlockList,
-  type BlockRecord,
   type BlockScope,
   blockDigestsMax,
   blockedPrefixes,
   blocks as blockRecords,
   blocksOrigin,
+  findBlock,
+  isDamagedBlock,
   listBlocks,
   readBlocks,
   readBlocksRevision,

@@ -16,7 +16,7 @@ export const blockRequestSchema = {
   properties: {
     /** `DIGEST`, `REPOSITORY@DIGEST` or `REPOSITORY:TAG`. */
     image: { type: "string", maxLength: 512 },
-    /** Every client that may pull can read it. */
+    /** Those who may pull the image can read it. */
     reason,
   },
 } as const;
@@ -67,6 +67,8 @@ export const blockPageSchema = {
           created: { type: "integer", minimum: 0, maximum: 8e15 },
           hops: { type: "integer", minimum: 0, maximum: 255 },
           manifests: { type: "array", maxItems: 1_280, items: digest },
+          /** The sender knows the image only from other projects. */
+          foreign: { type: "boolean" },
         },
       },
     },

@@ -12,6 +12,7 @@ import {
   blocksMax,
   blocksOrigin,
   blocksRevision,
+  holdersMax,
   listBlocks,
   listDigestsMax,
   undoneBlocks,
@@ -42,8 +43,8 @@ export function reasonOf(text: string): string {
 const isLifted = ({ block, operation }: BlockChange): boolean =>
   block.source === "" ? operation === "delete" : !block.scopes?.length;
 
-const weightOf = ({ manifests, blobs, scopes = [] }: Block): number =>
-  1 + manifests.length + blobs.length + scopes.length;
+const weightOf = ({ manifests, blobs, holders = [], scopes = [] }: Block): number =>
+  1 + manifests.length + blobs.length + holders.length + scopes.length;
 
 /**
  * Returns why the list has no room for the changes, or null. The blocks of other registries have their own
@@ -109,6 +110,7 @@ export async function addBlock(
     createdMs: before?.createdMs || by.nowMs,
     manifests,
     blobs: mergeDigests(before?.blobs, target.blobs, blockDigestsMax - manifests.length),
+    holders: mergeHolders(before, target.holders),
   };
   const changes = [{ block, operation: before ? "update" : "create" }] as const;
   const full = whyFull(list, changes);
@@ -117,6 +119,13 @@ export async function addBlock(
   undoneBlocks.delete(transaction, digest);
   await changeBlocks(env, transaction, changes, by);
   return ok(block);
+}
+
+/** A block that has gone to every project stays so, or the replicas of the others would lift it. */
+function mergeHolders(before: Block | undefined, more: readonly string[]): string[] | undefined {
+  if (before !== undefined && before.holders === undefined) return undefined;
+  const all = [...new Set([...(before?.holders ?? []), ...more])];
+  return all.length > 0 && all.length < holdersMax ? all : undefined;
 }
 
 export function mergeDigests(

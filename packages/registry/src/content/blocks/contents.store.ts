@@ -10,17 +10,20 @@ import {
   type RepositoryName,
   type Tag,
 } from "@sampan/oci/model";
-import { findProject, projectOf } from "../../base/index.ts";
+import { findProject, findProjectById, projectOf } from "../../base/index.ts";
 import { manifestOutlines } from "../manifests/content-records.ts";
 import { copyOrigins, lazyCopies } from "../manifests/lazy-copies.ts";
 import { statManifest } from "../manifests/manifests.ts";
 import { type DigestReference, referenceRows } from "../references.ts";
 import { resolveLazyTag } from "../tags/lazy-tags.ts";
+import { holderOf } from "../trash/entries/keys.store.ts";
+import { listedEntries } from "../trash/entries/records.store.ts";
 import { findNewestEntry } from "../trash/entries/search.store.ts";
 import { appliesIn } from "./scopes.core.ts";
-import { type Block, blockDigestsMax } from "./tables.store.ts";
+import { type Block, blockDigestsMax, holdersMax } from "./tables.store.ts";
 
 export interface BlockTarget extends Pick<Block, "digest" | "image" | "manifests" | "blobs"> {
+  readonly holders: readonly string[];
   readonly warnings: readonly string[];
 }
 
@@ -29,18 +32,40 @@ export interface NoTarget {
   readonly message: string;
 }
 
-/** Further references to one digest are ignored. */
-const referencesMax = 100;
 const namedMax = 5;
 
-async function listUsers(
-  reader: Reader,
-  digest: Digest,
-  kind: DigestReference["kind"],
-): Promise<DigestReference[]> {
-  const range = referenceRows.range({ digest, kind });
-  const rows = await referenceRows.scanIds(reader, range, { limit: referencesMax });
-  return rows.filter(({ repository }) => !repository.startsWith("~"));
+type Referenced = Pick<DigestReference, "digest" | "kind">;
+
+/** Further references to one digest are ignored. */
+function listReferences(reader: Reader, to: Referenced): Promise<DigestReference[]> {
+  return referenceRows.scanIds(reader, referenceRows.range(to), { limit: holdersMax });
+}
+
+/** Leaves out the recycle bin. */
+async function listUsers(reader: Reader, to: Referenced): Promise<DigestReference[]> {
+  return (await listReferences(reader, to)).filter(({ repository }) => !holderOf(repository));
+}
+
+/** Lists the repositories that have one of the manifests, also if it is in the recycle bin. */
+async function listHolders(reader: Reader, digests: readonly Digest[]): Promise<string[]> {
+  const rows = await Promise.all(
+    digests.map((digest) => listReferences(reader, { digest, kind: "content" })),
+  );
+  const names = new Set<string>();
+  for (const name of new Set(rows.flat().map(({ repository }) => repository))) {
+    if (names.size === holdersMax) break;
+    const deleted = holderOf(name);
+    const entry = deleted && (await listedEntries.readable.get(reader, deleted));
+    const project = entry && (await findProjectById(reader, entry.projectId));
+    if (deleted === null) names.add(name);
+    else if (entry && project) names.add(`${project.name}/${entry.path}`);
+  }
+  return [...names];
+}
+
+function someOf(names: ReadonlySet<string>): string {
+  const more = names.size > namedMax ? ` and ${names.size - namedMax} more` : "";
+  return [...names].slice(0, namedMax).join(", ") + more;
 }
 
 /** A digest need not be stored. A tag that is gone is looked up in the recycle bin. */
@@ -50,16 +75,15 @@ export async function findBlockTarget(
 ): Promise<Result<BlockTarget, NoTarget>> {
   const named = await resolve(reader, text);
   if (!named.ok) return named;
-  const holders = (await listUsers(reader, named.value, "content")).map(({ repository }) => ({
-    repository,
-    digest: named.value,
-  }));
-  const origins = await copyOrigins.getMany(reader, holders);
+  const users = await listUsers(reader, { digest: named.value, kind: "content" });
+  const origins = await copyOrigins.getMany(reader, users);
   const digest = origins.find((origin) => origin?.isPushed === false)?.original ?? named.value;
   const block = { source: "", digest, manifests: [] };
   const { manifests, blobs } = await findContents(reader, block);
   const own = new Set([digest, ...manifests]);
-  const parents = await Promise.all([...own].map((each) => listUsers(reader, each, "child")));
+  const parents = await Promise.all(
+    [...own].map((each) => listUsers(reader, { digest: each, kind: "child" })),
+  );
   const others = new Set(
     parents
       .flat()
@@ -74,13 +98,20 @@ export async function findBlockTarget(
     );
   if (manifests.length === blockDigestsMax)
     warnings.push(`only the first ${blockDigestsMax} manifests of the index are blocked`);
-  if (others.size > 0) {
-    const more = others.size > namedMax ? ` and ${others.size - namedMax} more` : "";
-    const names = [...others].slice(0, namedMax).join(", ");
-    warnings.push(`these indexes list a blocked manifest, and lose that platform: ${names}${more}`);
-  }
-  const image = text === named.value ? (holders[0]?.repository ?? "") : text.replace(/@.*/, "");
-  return ok({ digest, image, manifests, blobs, warnings });
+  if (others.size > 0)
+    warnings.push(
+      `these indexes list a blocked manifest, and lose that platform: ${someOf(others)}`,
+    );
+  const holders = await listHolders(reader, [...own]);
+  const ofParts = new Set(holders).difference(new Set(await listHolders(reader, [digest])));
+  if (ofParts.size > 0)
+    warnings.push(
+      `these other repositories have one of its manifests, and lose it: ${someOf(ofParts)}`,
+    );
+  const isBare = text === named.value;
+  const image = isBare ? (users[0]?.repository ?? "") : text.replace(/@.*/, "");
+  if (!isBare) holders.push(image.replace(/:.*/, ""));
+  return ok({ digest, image, manifests, blobs, holders, warnings });
 }
 
 async function resolve(reader: Reader, text: string): Promise<Result<Digest, NoTarget>> {
@@ -128,11 +159,16 @@ export async function findContents(
   const all = new Set([block.digest, ...block.manifests]);
   const layers = new Set<Digest>();
   for (let level = [...all]; level.length > 0;) {
-    const [outlines, holders] = await Promise.all([
-      manifestOutlines.readable.getMany(reader, level),
-      Promise.all(level.map((digest) => listUsers(reader, digest, "content"))),
+    const users = await Promise.all(
+      level.map((digest) => listUsers(reader, { digest, kind: "content" })),
+    );
+    const inScope = users.flat().filter(({ repository }) => appliesIn(block, repository));
+    // A sender can read its block back, so it must learn nothing about the images of other projects.
+    const known = block.source === "" ? level : [...new Set(inScope.map(({ digest }) => digest))];
+    const [outlines, copies] = await Promise.all([
+      manifestOutlines.readable.getMany(reader, known),
+      lazyCopies.getMany(reader, inScope),
     ]);
-    const copies = await lazyCopies.getMany(reader, holders.flat());
     for (const blob of outlines.flatMap((outline) => outline?.blobs ?? [])) layers.add(blob);
     const found = new Set([
       ...outlines.flatMap((outline) => outline?.children ?? []),
@@ -146,6 +182,8 @@ export async function findContents(
   // A base layer must stay in the caches, where it serves other images during an outage.
   const isRefused = (user: DigestReference): boolean =>
     all.has(user.manifest ?? block.digest) && appliesIn(block, user.repository);
-  const users = await Promise.all(candidates.map((digest) => listUsers(reader, digest, "blob")));
+  const users = await Promise.all(
+    candidates.map((digest) => listUsers(reader, { digest, kind: "blob" })),
+  );
   return { manifests, blobs: candidates.filter((_, at) => users[at]?.every(isRefused)) };
 }

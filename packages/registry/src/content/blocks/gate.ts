@@ -10,13 +10,14 @@ import { withSnapshot } from "../../base/index.ts";
 import { isComparing, type PullDenial } from "../distribution/pull-policy.ts";
 import { type Call, headerOf, isProbe } from "../distribution/request.ts";
 import type { ManifestStat } from "../manifests/manifests.ts";
-import { appliesIn } from "./scopes.core.ts";
+import { appliesIn, isKnownIn } from "./scopes.core.ts";
 import { type Block, listBlocks, readBlocks, readBlocksRevision } from "./tables.store.ts";
 
 /** With the value `true`, an administrator pulls a blocked image. Container runtimes never send it. */
 const examineHeader = "sampan-examine";
 
-type Pulled = Pick<ManifestStat, "digest" | "origin" | "lazyTag">;
+/** Without `mediaType`, it is only a digest that the caller has named. */
+type Pulled = Pick<ManifestStat, "digest" | "origin" | "lazyTag"> & { readonly mediaType?: string };
 
 export interface BlockGate {
   /** Await it before `check`. Returns no promise while the list is fresh. */
@@ -49,12 +50,14 @@ function indexOf(list: readonly Block[]): Index {
 function reasonIn(
   index: Index,
   repository: string,
-  { digest, origin, lazyTag }: Pulled,
+  { digest, origin, lazyTag, mediaType }: Pulled,
 ): string | null {
   const original = lazyTag?.original ?? origin?.original;
   const found = [...(index.get(digest) ?? []), ...((original && index.get(original)) || [])];
   const block = found.find((each) => appliesIn(each, repository));
   if (block === undefined) return null;
+  // Anyone can name a digest under any repository.
+  if (mediaType === undefined && !isKnownIn(block, repository)) return "the image is blocked";
   const part = block.digest === digest ? "" : ` as a part or a copy of ${block.digest}`;
   return `the image is blocked${part}: ${block.reason}`;
 }

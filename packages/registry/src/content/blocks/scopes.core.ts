@@ -1,4 +1,4 @@
-// Decides whether a block applies in a repository.
+// Decides whether a block applies in a repository, and whether it is about an image of that repository.
 
 import { filterOf } from "../../base/index.ts";
 import type { Block } from "./tables.store.ts";
@@ -13,4 +13,13 @@ export function appliesIn(
       ({ prefix, patterns }) => repository.startsWith(prefix) && filterOf(patterns).has(repository),
     )
   );
+}
+
+/** Returns true if the repository, or the project that it replicates, is known to have had the image. */
+export function isKnownIn(
+  { source, holders = [], scopes = [] }: Block,
+  repository: string,
+): boolean {
+  if (source === "") return holders.includes(repository);
+  return appliesIn({ source, scopes: scopes.filter(({ isForeign }) => !isForeign) }, repository);
 }

@@ -20,6 +20,9 @@ export const blockDigestsMax: number = blockListLimits.entryDigestsMax;
 /** The manifests and blobs of all blocks, which every process keeps in memory. */
 export const listDigestsMax: number = blockListLimits.digestsMax;
 
+/** With this many repositories, a block counts as concerning every project. */
+export const holdersMax = 100;
+
 export interface BlockId {
   /** The account or the endpoint through which the block came. It is empty for the registry's own. */
   readonly source: string;
@@ -36,6 +39,8 @@ export interface BlockScope {
   readonly patterns?: readonly string[] | undefined;
   /** The number of registries between this one and the one that made the block. */
   readonly hops: number;
+  /** The sender knows the image only from other projects, so this project's users must not see it. */
+  readonly isForeign?: boolean | undefined;
 }
 
 export interface BlockRecord {
@@ -48,6 +53,11 @@ export interface BlockRecord {
   readonly manifests: readonly Digest[];
   /** What caches should drop: the blobs that no other image has. No request for a blob is refused. */
   readonly blobs: readonly Digest[];
+  /**
+   * The repositories that had a refused manifest when the block was made, or that the request named. Their
+   * users may see the block. Absent if that is unknown, and for a block from another registry.
+   */
+  readonly holders?: readonly string[] | undefined;
   /** Only a block from another registry has them. */
   readonly scopes?: readonly BlockScope[] | undefined;
 }
@@ -73,6 +83,10 @@ const damaged: BlockRecord = {
   blobs: [],
 };
 
+/** Also true after `sampan store repair-record`, until the block's file has restored it. */
+export const isDamagedBlock = ({ createdMs }: BlockRecord): boolean =>
+  createdMs === damaged.createdMs;
+
 export const blocks: Table<BlockId, BlockRecord> = table({
   prefix: ["blocks", 1],
   key: fields({ source: text, digest }),
@@ -96,7 +110,7 @@ export const blocksRevision: Table<null, { readonly revision: string }> = table(
   repair: ({ nowMs }) => ({ revision: `repaired-${nowMs}` }),
 });
 
-export interface BlockList {
+interface BlockList {
   /** Compare it only for equality. It is empty if nothing was ever blocked. */
   readonly revision: string;
   readonly blocks: readonly Block[];

@@ -208,3 +208,18 @@ test("a damaged policy delays only itself, and misses no push", async (t) => {
   await store.transact(async (at) => preheatPolicies.put(at, first, first));
   await until(() => provider.posts.length === 2);
 });
+
+test("neither a policy nor a request preheats a blocked image", async (t) => {
+  const { call, push, policy, ended, provider } = await startWorld(t);
+  await push("team/app", "v1");
+  const good = await push("team/app", "v2");
+  await call("POST /api/v2.0/system/blocks", 201, { image: "team/app:v1", reason: "malware" });
+  await call(`POST ${policies}`, 201, policy("all"));
+  await ended((await call(`POST ${policies}/all`, 201, {})).location);
+  deepEqual(
+    provider.posts.map(({ json }) => json.args.url.split("/").at(-1)),
+    [good],
+  );
+  const image = { repository: "team/app", tag: "v1" };
+  match((await call("POST /api/v2.0/system/p2p/preheats", 412, image)).text, /is blocked/);
+});

@@ -1,13 +1,14 @@
 // Bad input, limits, the audit log, and what an account of replication can block.
 
 import { deepEqual, equal, match } from "node:assert/strict";
-import { type Api, check, codeOf } from "../../access/api/testing/api-world.ts";
+import { type Api, admin, check, codeOf } from "../../access/api/testing/api-world.ts";
 import { auditEntries } from "../../access/api/testing/audit-entries.ts";
 import { basic } from "../../access/auth/testing/auth-world.ts";
-import { withSnapshot } from "../../base/index.ts";
+import { allRepositories, findProject, type ProjectName, withSnapshot } from "../../base/index.ts";
 import { blocksMax } from "../../content/blocks/tables.store.ts";
-import { type Call, createBlockGate, reasonToRefuse } from "../../content/index.ts";
+import { blockRecords, type Call, createBlockGate, reasonToRefuse } from "../../content/index.ts";
 import { readPages } from "../../remote/blocks/pages.store.ts";
+import { followers, stopped } from "../../remote/replication/rules/tables.store.ts";
 
 const blocks = "/api/v2.0/system/blocks";
 const digestOf = (n: number) => `sha256:${String(n).padStart(64, "0")}` as never;
@@ -23,7 +24,7 @@ function offer(
   api: Api,
   authorization: string,
   numbers: number[],
-  { project = "team", ...more }: Record<string, string> = {},
+  { project = "team", foreign, ...more }: Record<string, string> = {},
 ) {
   const sent = numbers.map((n) => ({
     digest: digestOf(n),
@@ -31,15 +32,18 @@ function offer(
     created: 1,
     hops: 0,
     manifests: [],
+    foreign: foreign !== undefined,
   }));
   const page = { state: "s", after: "", until: "", only_adds: false, blocks: sent, ...more };
   const body = { project_name: project, origin: "source", page };
   return api.call("PUT /api/v2.0/replication/blocks", { authorization, body });
 }
 
-async function addRobot({ call }: Api, name: string, limit = {}): Promise<string> {
-  const access = [{ resource: "repository", action: "push" }];
-  const permissions = [{ kind: "project", namespace: "team", access, ...limit }];
+const push = { resource: "repository", action: "push" };
+
+async function addRobot({ call }: Api, name: string, fields = {}): Promise<string> {
+  const access = [push, { resource: "artifact", action: "delete" }];
+  const permissions = [{ kind: "project", namespace: "team", access, ...fields }];
   const body = { name, level: "system", duration: -1, permissions };
   const { json } = await call("POST /api/v2.0/robots", { body });
   return basic(json.name, json.secret);
@@ -83,6 +87,53 @@ check("an account blocks only where it may push, and lifts only its own blocks",
   deepEqual(await refused(1), [false, false, false, false]);
 });
 
+check("the right to push blocks nothing, unless the project follows the account", async (api) => {
+  const robot = await addRobot(api, "ci", { access: [push] });
+  match((await offer(api, robot, [1])).text, /may not delete artifacts in project team/);
+  equal(await refuses(api, "team/app", 1), false);
+  await api.store.transact(async (it) => {
+    const project = await findProject(it, "team" as ProjectName);
+    followers.put(it, project?.id ?? 0, { ...stopped, account: "robot$ci" });
+  });
+  equal((await offer(api, robot, [1])).status, 200);
+  equal(await refuses(api, "team/app", 1), true);
+});
+
+check("a caller gets no block of an image that it may not read", async (api) => {
+  const whole = await addRobot(api, "whole");
+  const limited = await addRobot(api, "limited", { repositories: ["web"] });
+  await block(api, `team/app@${digestOf(1)}`, "secret");
+  await block(api, `library/app@${digestOf(2)}`, "secret");
+  await block(api, digestOf(3), "secret");
+  await offer(api, whole, [4], { foreign: "yes" });
+  /** The last digits of the digests, with a star if the reason is there. */
+  async function seen(project: string, authorization: string | null): Promise<string> {
+    const { json } = await api.call(`GET /api/v2.0/projects/${project}/blocks`, { authorization });
+    const sent: { digest: string; reason: string }[] = json.blocks;
+    return sent.map((it) => it.digest.slice(-1) + (it.reason === "secret" ? "*" : "")).join(" ");
+  }
+  equal(await seen("library", null), "2* 3");
+  equal(await seen("team", whole), "1* 3");
+  equal(await seen("team", limited), "3");
+  equal(await seen("team", admin), "1* 2 3 4");
+  // Blocking again adds a repository, and takes the block from no replica.
+  for (const n of [1, 3]) await block(api, `team/web@${digestOf(n)}`, "secret");
+  await block(api, digestOf(2), "secret");
+  deepEqual([await seen("team", limited), await seen("library", null)], ["1* 3", "2* 3"]);
+});
+
+check("a sender restores or lifts its damaged records", async (api) => {
+  const robot = await addRobot(api, "source");
+  await offer(api, robot, [1, 2]);
+  for (const n of [1, 2]) {
+    const key = blockRecords.key({ source: "account robot$source", digest: digestOf(n) });
+    await api.store.transact(async (it) => it.put(key, Buffer.from('{"v":1,"i')));
+  }
+  await offer(api, robot, [1]);
+  const { json } = await api.call(`GET ${blocks}`);
+  deepEqual([json.length, json[0].reason, await refuses(api, "team/app", 1)], [1, "x", true]);
+});
+
 check("a list travels in pages, and a full one keeps room for own blocks", async (api) => {
   const robot = await addRobot(api, "source");
   const offerFrom = (from: number) =>
@@ -98,7 +149,8 @@ check("a list travels in pages, and a full one keeps room for own blocks", async
   for (let from = 0; from < blocksMax / 2; from += 200) equal((await offerFrom(from)).status, 200);
   match((await offerFrom(blocksMax / 2)).text, /has 1000 blocks from other registries/);
   equal((await block(api, digestOf(5_000))).status, 201);
-  const pages = await withSnapshot(api.store, (reader) => readPages(reader, "team"));
+  const view = { project: "team", repositories: allRepositories, hasForeign: false };
+  const pages = await withSnapshot(api.store, (reader) => readPages(reader, view));
   deepEqual(
     pages.map((page) => page.blocks.length),
     [200, 200, 200, 200, 200, 1],
@@ -115,10 +167,10 @@ check(
     await gate.refresh();
     equal(gate.refresh(), null);
     const request = { method: "GET", headers: { "sampan-examine": "true" } };
-    for (const admin of [true, false]) {
-      const identity = { type: "user", name: "ann", id: 9, admin };
+    for (const isAdmin of [true, false]) {
+      const identity = { type: "user", name: "ann", id: 9, admin: isAdmin };
       const call = { request, identity, repository: "team/app" } as unknown as Call;
-      equal((await gate.check({}, call, { digest: digestOf(1) })) === null, admin);
+      equal((await gate.check({}, call, { digest: digestOf(1) })) === null, isAdmin);
     }
   },
 );

@@ -4,6 +4,7 @@ import { errorMessage } from "@sampan/env";
 import { waitAtMost } from "@sampan/env/async";
 import { parseDigest } from "@sampan/oci/model";
 import {
+  type ApiReply,
   type Context,
   changeBy,
   commitFailed,
@@ -21,6 +22,7 @@ import {
   type BlobStore,
   blockRequestSchema,
   blockSchema,
+  type CommitFailure,
   ignoreUnreadable,
   isStoreFailure,
   pathParams,
@@ -29,6 +31,7 @@ import {
 import {
   addBlock,
   type Block,
+  type BlockRefusal,
   type CounterRecord,
   findBlockTarget,
   liftBlock,
@@ -65,10 +68,7 @@ export const blockRoutes = [
       const added = await runTransaction(context.store, (transaction) =>
         addBlock(context.env, transaction, { ...target.value, reason }, by),
       );
-      if (!added.ok) {
-        const { error } = added;
-        return "message" in error ? failed(error.code, error.message) : commitFailed(error);
-      }
+      if (!added.ok) return refusalOf(added.error);
       const more = await Promise.all([save(context, deps), warnOfOlderRegistries(context)]);
       const warnings = [...target.value.warnings, ...more.flat()];
       return reply(201, { ...apiBlock(added.value), warnings });
@@ -110,15 +110,16 @@ export const blockRoutes = [
       const lifted = await runTransaction(context.store, (transaction) =>
         liftBlock(context.env, transaction, id, by),
       );
-      if (!lifted.ok) {
-        const { error } = lifted;
-        return "message" in error ? failed(error.code, error.message) : commitFailed(error);
-      }
+      if (!lifted.ok) return refusalOf(lifted.error);
       await save(context, deps);
       return reply(200, lifted.value.map(apiBlock));
     },
   }),
 ];
+
+function refusalOf(error: BlockRefusal | CommitFailure): ApiReply {
+  return "message" in error ? failed(error.code, error.message) : commitFailed(error);
+}
 
 /** Returns a warning if the files cannot be written. A loop then retries. */
 async function save({ env, store, auth }: Context, { blobs }: BlockDeps): Promise<string[]> {

@@ -5,6 +5,7 @@ import { test } from "node:test";
 import type { RepositoryName } from "@sampan/oci/model";
 import { createScannerCredentials } from "../../access/index.ts";
 import { withSnapshot } from "../../base/index.ts";
+import { findContents } from "../../content/blocks/contents.store.ts";
 import { readBlocks } from "../../content/index.ts";
 import { attachCopy } from "../../content/lazy-pull/testing/attach-copy.ts";
 import { saveTrashSettings } from "../../content/trash/period/period.store.ts";
@@ -22,6 +23,7 @@ test("a block refuses every name, platform and copy of an image until it is undo
   const { warnings } = await block(site, "library/app:1", "CVE-1\u001b[2J");
   deepEqual(warnings, [
     `these indexes list a blocked manifest, and lose that platform: library/app@${other.digest}`,
+    "these other repositories have one of its manifests, and lose it: library/elsewhere",
   ]);
   const digests = [index, shared, own, copy, ...copy.children].map(({ digest }) => digest);
   const names = ["library/app:1", "library/app:1-esgz", "library/elsewhere:1"];
@@ -51,6 +53,10 @@ test("a deleted image is blocked by its tag in the recycle bin, or by its digest
   ok((await saveTrashSettings(site.store, { retentionMs: 3_600_000 })).ok);
   await site.remove("library/app", index.digest);
   deepEqual((await block(site, "library/app:1")).manifests, [child.digest]);
+  await unblock(site, index.digest);
+  await block(site, index.digest, "secret");
+  match(await pull(site, `library/app@${index.digest}`), /^451.*secret/);
+  match(await pull(site, `library/none@${index.digest}`), /^451(?!.*secret)/);
   const unknown = `sha256:${"0".repeat(64)}`;
   match((await block(site, unknown)).warnings?.join() ?? "", /does not have the image/);
   await site.push("library/again:1", "a");
@@ -73,4 +79,15 @@ test("caches drop only the blobs that no other image has, and all stay readable"
   const [{ blobs } = { blobs: [] }] = (await withSnapshot(site.store, readBlocks)).blocks;
   equal(blobs.length, 1);
   equal(await (await fetch(`${site.url}/v2/library/app/blobs/${blobs[0]}`)).text(), "bad");
+});
+
+test("a sender's block gains no manifests from an index of another project", async (t) => {
+  const site = await openSite(t);
+  const index = await site.pushIndex("library/app:1", [await site.push("library/app", "a")]);
+  const manifestsIn = async (prefix: string) => {
+    const scopes = [{ prefix, origin: "", hops: 0 }];
+    const sent = { source: "account ann", digest: index.digest, manifests: [], scopes };
+    return (await withSnapshot(site.store, (at) => findContents(at, sent))).manifests.length;
+  };
+  deepEqual([await manifestsIn("library/"), await manifestsIn("team/")], [1, 0]);
 });

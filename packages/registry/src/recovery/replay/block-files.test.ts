@@ -1,12 +1,20 @@
 import { deepEqual } from "node:assert/strict";
 import type { Digest } from "@sampan/oci/model";
 import { withSnapshot } from "../../base/index.ts";
-import { addBlock, liftBlock, listBlocks } from "../../content/index.ts";
+import { addBlock, blockRecords, liftBlock, listBlocks } from "../../content/index.ts";
 import { saveBlocks } from "./block-files.ts";
 import { by, good, leaked, type Scene, scenario } from "./testing/scene.ts";
 
 async function block(scene: Scene, digest: Digest): Promise<void> {
-  const target = { digest, image: "", reason: "bad", manifests: [], blobs: [], warnings: [] };
+  const target = {
+    digest,
+    image: "",
+    reason: "bad",
+    manifests: [],
+    blobs: [],
+    holders: [],
+    warnings: [],
+  };
   await scene.store.transact((it) => addBlock(scene.env, it, target, by));
   await saveBlocks(scene.env, scene);
 }
@@ -37,4 +45,14 @@ scenario("a file that an undo has left does not bring its block back", async (sc
   await scene.lose(() => scene.push(good, "good"));
   await scene.compare();
   deepEqual(await blocked(scene), []);
+});
+
+scenario("a damaged record is restored from its file, and does not replace that", async (scene) => {
+  await block(scene, leaked.digest);
+  const before = await withSnapshot(scene.store, listBlocks);
+  const key = blockRecords.key({ source: "", digest: leaked.digest });
+  await scene.store.transact(async (it) => it.put(key, Buffer.from('{"v":1,"i')));
+  deepEqual(await blocked(scene), [leaked.digest]);
+  await saveBlocks(scene.env, scene);
+  deepEqual(await withSnapshot(scene.store, listBlocks), before);
 });

@@ -21,6 +21,8 @@ import {
   blockRecords,
   blocksOrigin,
   changeBlocks,
+  findBlock,
+  isDamagedBlock,
   listBlocks,
   readBlobOwnership,
   readBlocksRevision,
@@ -72,7 +74,9 @@ export async function saveBlocks(env: Env, deps: ComparisonDeps): Promise<void> 
       if (name !== kept && name.startsWith(startOf(digest)))
         await blobs.sideFiles.delete("journal", name);
   };
-  for (const block of own) {
+  const damaged = own.filter(isDamagedBlock);
+  if (damaged.length > 0) await restoreDamaged(env, deps, damaged, installation);
+  for (const block of own.filter((each) => !isDamagedBlock(each))) {
     const file: BlockFile = { version: 1, installation, origin: origin?.id, block };
     const bytes = Buffer.from(JSON.stringify(file));
     const name = startOf(block.digest) + hashOf(bytes);
@@ -85,6 +89,24 @@ export async function saveBlocks(env: Env, deps: ComparisonDeps): Promise<void> 
     await runTransaction(store, async (transaction) => {
       const current = await undoneBlocks.get(transaction, id);
       if (current?.undoneMs === value.undoneMs) undoneBlocks.delete(transaction, id);
+      return ok(null);
+    });
+  }
+}
+
+/** A damaged record has lost the reason and the manifests of the platforms, which the file still has. */
+async function restoreDamaged(
+  env: Env,
+  deps: ComparisonDeps,
+  damaged: readonly Block[],
+  installation: string,
+): Promise<void> {
+  const files = await readFiles(env, deps, installation);
+  for (const { block } of damaged.flatMap(({ digest }) => files.get(digest) ?? [])) {
+    await runTransaction(deps.store, async (transaction) => {
+      const current = await findBlock(transaction, block);
+      if (current !== null && isDamagedBlock(current))
+        await changeBlocks(env, transaction, [{ block }], { actor: "", nowMs: env.clock.now() });
       return ok(null);
     });
   }
@@ -108,16 +130,12 @@ export function createBlockSaving(env: Env, deps: ComparisonDeps): Loop {
   });
 }
 
-/**
- * Repeats the blocks that the store lacks, and returns true if there are any. It reads only the files of
- * `installation`, unless that is null.
- */
-export async function blockAgain(
+/** Returns the latest file of each digest: of `installation`, unless that is null. */
+async function readFiles(
   env: Env,
   deps: ComparisonDeps,
-  write: Target["write"],
   installation: string | null,
-): Promise<boolean> {
+): Promise<Map<Digest, BlockFile>> {
   const files = new Map<Digest, BlockFile>();
   for (const name of await listFiles(deps)) {
     const bytes = await deps.blobs.sideFiles.read("journal", name);
@@ -131,6 +149,17 @@ export async function blockAgain(
     if (isLatest && file.installation === (installation ?? file.installation))
       files.set(file.block.digest, file);
   }
+  return files;
+}
+
+/** Repeats the blocks that the store lacks, and returns true if there are any. See `readFiles`. */
+export async function blockAgain(
+  env: Env,
+  deps: ComparisonDeps,
+  write: Target["write"],
+  installation: string | null,
+): Promise<boolean> {
+  const files = await readFiles(env, deps, installation);
   let hasBlocked = false;
   for (const all = [...files.values()]; all.length > 0;) {
     const page = all.splice(0, restoredTogether);

@@ -4,8 +4,8 @@ import type { HealthCheck } from "@sampan/env/health";
 import type { BlockSync } from "./sync.ts";
 
 const remedy =
-  "Let the account of the replication push to the project, or remove blocks in the receiving " +
-  "registry with `sampan block remove`.";
+  "Let the account of the replication push and delete artifacts in the project, or remove blocks in " +
+  "the receiving registry with `sampan block remove`.";
 
 export const blocksUnsent: HealthCheck<{ readonly sync: BlockSync }> = {
   name: "replication-blocks",

@@ -1,5 +1,6 @@
 // The routes by which registries exchange their blocks.
 
+import type { Reader } from "@sampan/kv/txn";
 import {
   actorOf,
   commitFailed,
@@ -19,15 +20,41 @@ import {
   blockPageSchema,
   findProject,
   limitOf,
+  mayInProject,
+  mayInSystem,
+  type Project,
   parseProjectName,
+  type RepositoryFilter,
   repositoriesFor,
+  type Subject,
 } from "../../base/index.ts";
+import { followers } from "../replication/rules/tables.store.ts";
 import { readListState, readPages, takePage } from "./pages.store.ts";
 
 const validate = compileLazily({ schema: blockPageSchema, method: "GET", url: "" });
 
 export function isBlockPage(json: unknown): json is ApiBlockPage {
   return validate(json) === true;
+}
+
+interface Offering {
+  readonly subject: Subject;
+  readonly actor: string;
+  readonly project: Project;
+  readonly writable: RepositoryFilter;
+}
+
+/** A block withdraws an image, so the right to push is enough only for the account that a project follows. */
+async function findBlockable(
+  reader: Reader,
+  { subject, actor, project, writable }: Offering,
+): Promise<RepositoryFilter> {
+  const deletable = repositoriesFor(subject, project, "artifact:delete");
+  const isTrusted =
+    deletable.all ||
+    mayInProject(subject, project, "project:update") ||
+    (await followers.readable.get(reader, project.id))?.account === actor;
+  return isTrusted ? writable : deletable;
 }
 
 export const blockExchangeRoutes = [
@@ -40,9 +67,15 @@ export const blockExchangeRoutes = [
     handle: (context, request) =>
       read(context, async (reader) => {
         const { after = "", unless } = request.query;
-        const { state } = await readListState(reader);
+        const subject = await subjectIn(reader, request.identity, null);
+        const view = {
+          project: projectIn(request).name,
+          repositories: request.repositories,
+          hasForeign: mayInSystem(subject, "block:list"),
+        };
+        const { state } = await readListState(reader, view);
         const [page = { state, after, until: "", only_adds: true, blocks: [] }] =
-          state === unless ? [] : await readPages(reader, projectIn(request).name, after);
+          state === unless ? [] : await readPages(reader, view, after);
         return reply<ApiBlockPage>(200, page);
       }),
   }),
@@ -70,7 +103,15 @@ export const blockExchangeRoutes = [
           `cannot take the blocks: ${actor} may not push to project ${name}`,
         );
       if (project === null) return reply(200, null);
-      const scope = { prefix: `${name}/`, origin: body.origin, patterns: limitOf(writable) };
+      const blockable = await read(context, (reader) =>
+        findBlockable(reader, { subject, actor, project, writable }),
+      );
+      if (blockable.none)
+        return failed(
+          "precondition",
+          `cannot take the blocks: ${actor} may not delete artifacts in project ${name}`,
+        );
+      const scope = { prefix: `${name}/`, origin: body.origin, patterns: limitOf(blockable) };
       const sender = { ...scope, source: `account ${actor}`, actor };
       const taken = await takePage(context.env, context.store, sender, body.page);
       if (taken.ok) return reply(200, null);

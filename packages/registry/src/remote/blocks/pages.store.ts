@@ -9,6 +9,7 @@ import {
   type ApiBlockPage,
   blockPageMax,
   type CommitFailure,
+  type RepositoryFilter,
   readHold,
   runTransaction,
 } from "../../base/index.ts";
@@ -38,10 +39,21 @@ const pageBytesMax = 512 * 1024;
 const transactionBytesMax = 1024 * 1024;
 const scopesMax = 1_000;
 
-export type ListState = Pick<ApiBlockPage, "state" | "only_adds">;
+const withheld = "the reason is in the registry that made the block";
+
+type ListState = Pick<ApiBlockPage, "state" | "only_adds">;
+
+/** What one receiver may see. */
+export interface View {
+  readonly project: string;
+  /** Those of the project that it may pull from. */
+  readonly repositories: RepositoryFilter;
+  /** It also gets the digests of other projects' images, which the project may have had once. */
+  readonly hasForeign: boolean;
+}
 
 /** The state is empty if nothing was ever blocked. */
-export async function readListState(reader: Reader): Promise<ListState> {
+export async function readListState(reader: Reader, view: View): Promise<ListState> {
   const [revision, hold, replay] = await Promise.all([
     readBlocksRevision(reader),
     readHold(reader),
@@ -49,22 +61,42 @@ export async function readListState(reader: Reader): Promise<ListState> {
   ]);
   // A store without any revision may be a new one, in front of the blobs of an old one.
   const only_adds = revision === "" || hold.length > 0 || hasPurgesLeft(replay);
-  return { state: revision && hash("sha256", `${revision} ${only_adds}`), only_adds };
+  const { all, patterns } = view.repositories;
+  const parts = JSON.stringify([revision, only_adds, view.hasForeign, all, patterns]);
+  return { state: revision && hash("sha256", parts), only_adds };
+}
+
+/** Returns null if the view does not have the block. Only a reader of the image gets the reason. */
+function toSend(block: Block, { project, repositories, hasForeign }: View): SentBlock | null {
+  const { source, digest, createdMs: created, holders, scopes = [] } = block;
+  const whole = scopes.filter(({ prefix, patterns }) => prefix === `${project}/` && !patterns);
+  const isOwn = source === "";
+  const hops = isOwn ? 0 : 1 + Math.min(...whole.map((scope) => scope.hops));
+  const isReadable = (name: string) => name.startsWith(`${project}/`) && repositories.has(name);
+  const foreign = isOwn
+    ? holders?.some(isReadable) === false
+    : whole.every(({ isForeign }) => isForeign);
+  if (hops >= hopsMax || (foreign && !hasForeign)) return null;
+  const isExplained = !foreign && (isOwn ? holders !== undefined : repositories.all);
+  const reason = isExplained ? block.reason : withheld;
+  return { digest, reason, created, hops, manifests: [...block.manifests], foreign };
 }
 
 /** Has the registry's own blocks, and those that apply in the whole project. There is at least one page. */
-export async function readPages(
-  reader: Reader,
-  project: string,
-  after = "",
-): Promise<ApiBlockPage[]> {
-  const [state, list] = await Promise.all([readListState(reader), listBlocks(reader)]);
+export async function readPages(reader: Reader, view: View, after = ""): Promise<ApiBlockPage[]> {
+  const [state, list] = await Promise.all([readListState(reader, view), listBlocks(reader)]);
   const nearest = new Map<string, SentBlock>();
-  for (const { source, digest, reason, createdMs, manifests, scopes = [] } of list) {
-    const whole = scopes.filter(({ prefix, patterns }) => prefix === `${project}/` && !patterns);
-    const hops = source === "" ? 0 : 1 + Math.min(...whole.map((scope) => scope.hops));
-    if (digest > after && hops < (nearest.get(digest)?.hops ?? hopsMax))
-      nearest.set(digest, { digest, reason, created: createdMs, hops, manifests: [...manifests] });
+  for (const block of list) {
+    const sent = block.digest > after ? toSend(block, view) : null;
+    if (sent === null) continue;
+    const other = nearest.get(sent.digest) ?? sent;
+    // One sender's block must not hide the platforms that another has blocked, nor the block itself.
+    const all = [...other.manifests, ...sent.manifests] as Digest[];
+    nearest.set(sent.digest, {
+      ...(sent.hops < other.hops ? sent : other),
+      manifests: mergeDigests([], all, blockDigestsMax),
+      foreign: Boolean(sent.foreign && other.foreign),
+    });
   }
   let page: ApiBlockPage = { ...state, after, until: "", blocks: [] };
   const pages = [page];
@@ -82,7 +114,7 @@ export async function readPages(
   return pages;
 }
 
-export interface Sender extends Omit<BlockScope, "hops"> {
+export interface Sender extends Omit<BlockScope, "hops" | "isForeign"> {
   readonly source: string;
   readonly actor: string;
 }
@@ -156,7 +188,9 @@ async function findChanges(
   for (const block of onlyAdds ? [] : list) {
     const { digest, scopes = [] } = block;
     const isInPage = digest > after && (until === "" || digest <= until);
-    if (!isInPage || sent.has(digest) || scopes.every(isOther)) continue;
+    // A damaged record has lost its scopes, and the projects that still have the block send it again.
+    const isOfOthers = scopes.length > 0 && scopes.every(isOther);
+    if (!isInPage || sent.has(digest) || isOfOthers) continue;
     const lifted = { ...block, scopes: scopes.filter(isOther) };
     changes.push({ block: lifted, operation: "delete", details: detailsOf(block.reason) });
   }
@@ -166,8 +200,10 @@ async function findChanges(
     const scopes = before?.scopes ?? [];
     const at = scopes.findIndex((it) => !isOther(it));
     if (onlyAdds && at !== -1) continue;
-    const next = { ...scope, hops: each.hops };
-    // If several projects send the block, the first one's text counts, so that they do not alternate.
+    const next = { ...scope, hops: each.hops, isForeign: each.foreign };
+    const nextScopes = at === -1 ? [...scopes, next] : scopes.with(at, next);
+    // Of several projects, the first that has the image gives the text, so that they do not alternate.
+    const isFirst = next === (nextScopes.find(({ isForeign }) => !isForeign) ?? nextScopes[0]);
     const text = {
       reason: reasonOf(each.reason) || "no reason was given",
       createdMs: each.created,
@@ -175,10 +211,10 @@ async function findChanges(
     const manifests = mergeDigests(before?.manifests, each.manifests as Digest[], blockDigestsMax);
     const block: Block = {
       ...(before ?? { ...text, source, digest, image: "", actor }),
-      ...(at === 0 && text),
+      ...(isFirst && text),
       manifests,
       blobs: before?.blobs.slice(0, blockDigestsMax - manifests.length) ?? [],
-      scopes: at === -1 ? [...scopes, next] : scopes.with(at, next),
+      scopes: nextScopes,
     };
     if (at === -1) changes.push({ block, operation: "create", details: detailsOf(block.reason) });
     else if (JSON.stringify(block) !== JSON.stringify(before)) changes.push({ block });

@@ -36,7 +36,8 @@ for (const direction of ["push", "pull"] as const) {
       return Boolean(request.socket.destroy());
     };
     await source.remove("library/app", first.digest);
-    for (const { digest } of [first, second]) await block(source, digest, "leaked key");
+    for (const { digest } of [first, second])
+      await block(source, `library/app@${digest}`, "leaked key");
     await block(replica, second.digest, "our own");
     await until(() => refused > 0);
     other.faults.intercept = null;

@@ -5,7 +5,12 @@ import type { Env } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Store } from "@sampan/kv/txn";
 import type { JsonApi, RemoteFailure } from "@sampan/oci/remote";
-import { type ApiBlockPage, blockPageMax, withSnapshot } from "../../base/index.ts";
+import {
+  type ApiBlockPage,
+  allRepositories,
+  blockPageMax,
+  withSnapshot,
+} from "../../base/index.ts";
 import { blocksOrigin, readBlocksRevision } from "../../content/index.ts";
 import type { RegistryConnection } from "../registries/client.ts";
 import { readListState, readPages, takePage } from "./pages.store.ts";
@@ -62,14 +67,16 @@ export class BlockSync {
   async push({ remote, source, prefix, signal }: Exchange): Promise<void> {
     const key = `push ${remote.registry.url} ${source} ${prefix}`;
     const last = this.#last.get(key);
+    // An administrator has chosen the replica, and only its administrators see the foreign digests.
+    const view = { project: source, repositories: allRepositories, hasForeign: true };
     const due = await withSnapshot(this.#store, async (reader) => {
       const [{ state }, origin] = await Promise.all([
-        readListState(reader),
+        readListState(reader, view),
         blocksOrigin.get(reader, null),
       ]);
       const isSent = last?.state === state && this.#env.clock.monotonic() < last.dueMs;
       if (origin === null || isSent) return null;
-      return { state, origin: `${origin.id}/${source}`, pages: await readPages(reader, source) };
+      return { state, origin: `${origin.id}/${source}`, pages: await readPages(reader, view) };
     });
     if (due === null || remote.harborApi === undefined) return;
     const { state, origin } = due;

@@ -193,7 +193,7 @@ export function createServeManifest(
   async function serveFromMemory(request: ProxyRequest, fill: Fill): Promise<Reply> {
     const { context, call } = request;
     const { digest, mediaType, bytes } = fill.content;
-    const blocked = await refuse(request, { digest });
+    const blocked = await refuse(request, { digest, mediaType });
     if (blocked !== null) return blocked;
     const reference = parseReference(call.argument);
     const isGet = call.request.method === "GET";
@@ -219,7 +219,7 @@ export function createServeManifest(
 /** Returns null unless the manifest is blocked. The ordinary handlers check only what they serve. */
 async function refuse(
   { context, call }: ProxyRequest,
-  manifest: { readonly digest: Digest },
+  manifest: { readonly digest: Digest; readonly mediaType?: string },
 ): Promise<Reply | null> {
   await context.blocks?.refresh();
   const denial = await context.blocks?.check(context, call, manifest);

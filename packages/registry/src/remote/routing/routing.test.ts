@@ -473,3 +473,14 @@ test("Ollama downloads what an anonymous client may pull, under any of its names
   for (const location of locations)
     equal((await send("GET", location, range)).status, 401, location);
 });
+
+test("a virtual project refuses a blocked image, and asks no later member", async (context) => {
+  const { api, create, resolve, push } = await open(context);
+  await create("all", { virtual_members: ["corp", "library"] });
+  await push("corp/app", inside);
+  await push("library/app", other);
+  await api(201, "POST", "/system/blocks", { image: "corp/app:v1", reason: "bad" });
+  for (const reference of ["v1", inside.manifest.digest])
+    equal(await resolve("all/app", reference, adminLogin), 451);
+  equal(await resolve("library/app"), other.manifest.digest);
+});
