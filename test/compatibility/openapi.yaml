@@ -9649,6 +9649,10 @@ paths:
                     items:
                       type: string
                     type: array
+                  stopped:
+                    items:
+                      type: string
+                    type: array
                 required:
                   - pulls
                   - complete
@@ -18976,6 +18980,49 @@ paths:
                   - resend
                   - too_many_images
                   - too_many_nodes
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/running/silent-nodes:
+    get:
+      description: Requires system permission `running:list`.
+      operationId: sampanListSilentNodes
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  items:
+                    items:
+                      properties:
+                        dropped:
+                          type: boolean
+                        name:
+                          type: string
+                        node:
+                          type: string
+                        source:
+                          type: string
+                      required:
+                        - source
+                        - node
+                        - name
+                        - dropped
+                      type: object
+                    type: array
+                  total:
+                    type: integer
+                required:
+                  - items
+                  - total
                 type: object
           description: Success.
         default:

@@ -214,7 +214,7 @@ test("requests stay within the limits, and a node with too many images blocks no
     ...range(runningImagesMax + 1).map((at) => podOf(`q${at}`, "crowded", at)),
     ...range(4_000).map((at) => podOf(`${at}`.padEnd(253, "x"), "wordy", at % 500)),
   ]);
-  rig.world.expectError(/over 800 images/);
+  rig.world.expectError(/over 700 images/);
   rig.start();
   await rig.pass(10_000);
   deepEqual([rig.stored.size, rig.stored.get("c/wordy")?.digests.size], [1_501, 500]);

@@ -97,6 +97,7 @@ export {
 } from "./pieces.ts";
 export {
   damagedHeader,
+  harborUserAgent,
   type ProbeMiss,
   parsePulledAgo,
   probeHeader,

@@ -21,13 +21,15 @@ export type ProbeMiss = "absent" | "upstream-failed";
 /** Sampan does not count a read that has this header as a pull. The value is ignored. */
 export const uncountedHeader = "sampan-uncounted";
 
+export const harborUserAgent = "harbor-registry-client";
+
 /**
  * The headers of a read that is no pull. Harbor goes by the User-Agent of its own replication. Sampan
  * cannot, because Harbor's proxy cache sends the same one for real pulls.
  */
 export const uncountedHeaders: Readonly<Record<string, string>> = {
   [uncountedHeader]: "true",
-  "user-agent": "harbor-registry-client",
+  "user-agent": harborUserAgent,
 };
 
 /** Returns null unless the text is a whole number of at most 12 digits. */

@@ -7,7 +7,7 @@ import { hash } from "node:crypto";
 import type { Digest } from "./digest.ts";
 
 /** Replacing that many images with others still fits in one transaction. */
-export const runningImagesMax = 800;
+export const runningImagesMax = 700;
 /** Further containers of an image are only counted. */
 export const containerNamesMax = 8;
 /** The limit for the names of nodes, images and containers, in UTF-8. */

@@ -452,6 +452,7 @@ export {
 } from "./running/protection.store.ts";
 export { applyReports } from "./running/reports.store.ts";
 export { runningDigestsOf } from "./running/running.store.ts";
+export { mayTakeStopped } from "./running/stopped.store.ts";
 export { type RunningTotals, runningTotals, startedDigests } from "./running/tables.store.ts";
 export { apiRunning, maySeeNodes, readRunning } from "./running/totals.api.ts";
 export { repositoryTest } from "./running/where.api.ts";

@@ -1,10 +1,11 @@
-// `sampan running list|nodes`: the images that run, and where.
+// `sampan running list|nodes|silent`: the images that run, and where.
 
 import { artifactRoute } from "@sampan/registry/api";
 import {
   type ApiRunningImage,
   type ApiRunningNode,
   type ApiRunningNodes,
+  type ApiSilentNodes,
   runningStatusSchema,
 } from "@sampan/registry/schema";
 import { invalidValue } from "../../input.ts";
@@ -116,9 +117,32 @@ const nodes = verb({
   },
 });
 
+const silent = verb({
+  name: "silent",
+  description: "List the nodes that have not reported for 15 minutes, or were dropped for that.",
+  quiet: "the names of the nodes",
+  notes: "It needs the permission running:list.",
+  examples: ["sampan running silent"],
+  async run(call) {
+    const { body } = await call.server.demand("GET /running/silent-nodes", {});
+    await printRows<ApiSilentNodes["items"][number]>(call, [body.items], {
+      plural: "silent nodes",
+      name: (node) => node.name,
+      columns: {
+        NODE: (node) => node.name,
+        SOURCE: ({ source }) => source,
+        STATE: ({ dropped }) => (dropped ? "dropped" : "silent"),
+        ID: ({ node }) => node,
+      },
+    });
+    if (body.total > body.items.length)
+      call.terminal.err(`sampan: these are the first ${body.items.length} of ${body.total}\n`);
+  },
+});
+
 export const runningNoun: Noun = {
   name: "running",
   description:
     "Show which images run, and on which nodes. Agents and the Kubernetes reporter report them.",
-  verbs: [list, nodes, forgetVerb],
+  verbs: [list, nodes, silent, forgetVerb],
 };

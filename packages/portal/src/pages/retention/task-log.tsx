@@ -18,6 +18,7 @@ const verdictColors = {
   REFERENCED: "blue",
   RECENT: "blue",
   RUNNING: "blue",
+  STOPPED: "blue",
   RESTORED: "blue",
   CHANGED: "blue",
   UNCERTAIN: "orange",

@@ -30,6 +30,31 @@ export const inUseSchema = {
 } as const;
 export type ApiInUse = XStatic<typeof inUseSchema>;
 
+export const silentNodesMax = 1_000;
+
+export const silentNodesSchema = {
+  type: "object",
+  required: ["items", "total"],
+  properties: {
+    /** The first `silentNodesMax`. */
+    items: {
+      type: "array",
+      items: {
+        type: "object",
+        required: ["source", "node", "name", "dropped"],
+        properties: {
+          source: { type: "string" },
+          node: { type: "string" },
+          name: { type: "string" },
+          dropped: { type: "boolean" },
+        },
+      },
+    },
+    total: { type: "integer" },
+  },
+} as const;
+export type ApiSilentNodes = XStatic<typeof silentNodesSchema>;
+
 export const forgottenNodesSchema = {
   type: "object",
   required: ["nodes"],

@@ -245,6 +245,8 @@ export const pullTimesSchema = {
     },
     /** The digests that nodes run, also through an index, a child or an eStargz copy. */
     running: { type: "array", items: { type: "string" } },
+    /** The same for those that have recently stopped. */
+    stopped: { type: "array", items: { type: "string" } },
     /** False if pulls may be missing, for example because a replica did not answer. */
     complete: { type: "boolean" },
     /** Identifies the sites that need not be asked again. */

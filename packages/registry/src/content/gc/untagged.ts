@@ -120,7 +120,9 @@ export async function estimateUntagged(
     eachUnneeded(deps, { repository, sinceMs: walk.sinceMs, gone }, async (root) => {
       if (gone.has(manifestName(root)) || gone.size >= estimatedMax) return;
       if (await isSpared(deps, walk, root)) return;
-      const protection = await withSnapshot(deps.store, (reader) => findProtection(reader, root));
+      const protection = await withSnapshot(deps.store, (reader) =>
+        findProtection(reader, root, { cause: walk.cause }),
+      );
       if (protection !== null) return walk.kept?.(root, protection);
       const manifests = await withSnapshot(deps.store, async (reader) => {
         const plan = await planDeletion(reader, root, { gone, keepSinceMs: walk.sinceMs });

@@ -31,7 +31,8 @@ export async function* listUnusedCopies(
       return null;
     const [pulledMs] = await readLastPulls(reader, repository, [{ ...record, ...original }]);
     const digest = pulledMs === 0 ? await findCopy(reader, original) : null;
-    if (digest === null || (await findProtection(reader, original, "image")) !== null) return null;
+    if (digest === null || (await findProtection(reader, original, { spared: "image" })))
+      return null;
     return { repository, digest };
   }
 

@@ -2,30 +2,40 @@
 
 import type { Range, Reader, Store } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { oneSnapshot, snapshotPerRead } from "../../base/index.ts";
+import { hasRows, oneSnapshot, snapshotPerRead } from "../../base/index.ts";
 import { type ManifestOf, manifestLinks } from "../manifests/manifest-records.ts";
 import { entryMembers, type TrashEntry } from "../trash/entries/records.store.ts";
 import { isCatchingUp } from "./listening.store.ts";
-import { formsOf, runsAnything } from "./running.store.ts";
-import { runningTotals } from "./tables.store.ts";
+import { formsOf, protectsAnything } from "./running.store.ts";
+import { runningTotals, stoppedImages } from "./tables.store.ts";
 
 const page = { limit: 1_000 };
 
+const tables = { running: runningTotals, stopped: stoppedImages };
+/** An image that has stopped and started again is in both states. */
+type State = keyof typeof tables;
+
 /** Yields the manifests in a range of `manifestLinks` whose own digests the nodes report. */
-export async function* runningManifests(store: Store, range: Range): AsyncGenerator<ManifestOf> {
+export async function* runningManifests(
+  store: Store,
+  range: Range,
+  state: State = "running",
+): AsyncGenerator<ManifestOf> {
   const read = snapshotPerRead(store);
-  if (!(await read(runsAnything))) return;
+  if (!(await read((reader) => hasRows(reader, tables[state].range())))) return;
   for await (const ids of manifestLinks.idPages(read, range, page))
-    yield* await read((reader) => runningTotals.existing(reader, ids, ({ digest }) => digest));
+    yield* await read((reader) => tables[state].existing(reader, ids, ({ digest }) => digest));
 }
 
 /** Returns all manifests of the repository that run, also through an index, a child or a copy. */
 export async function listRunningIn(
   store: Store,
   repository: RepositoryName,
+  state: State = "running",
 ): Promise<Set<Digest>> {
   const found = new Set<Digest>();
-  for await (const manifest of runningManifests(store, manifestLinks.range({ repository }))) {
+  const range = manifestLinks.range({ repository });
+  for await (const manifest of runningManifests(store, range, state)) {
     const present = await snapshotPerRead(store)(async (reader) =>
       manifestLinks.existing(reader, await formsOf(reader, manifest), (digest) => ({
         repository,
@@ -38,22 +48,27 @@ export async function listRunningIn(
 }
 
 /** Returns the members that the nodes report. An entry of tags has none, because its artifact stayed. */
-export async function runningMembers(reader: Reader, entry: TrashEntry): Promise<Digest[]> {
-  if (entry.kind === "tag" || !(await runsAnything(reader))) return [];
+export async function runningMembers(
+  reader: Reader,
+  entry: TrashEntry,
+  states: readonly State[] = ["running"],
+): Promise<Digest[]> {
+  if (entry.kind === "tag" || !(await protectsAnything(reader))) return [];
   const running: Digest[] = [];
   const range = entryMembers.range({ projectId: entry.projectId, id: entry.id });
   for await (const rows of entryMembers.readable.pages(oneSnapshot(reader), range, page)) {
     const digests = rows.map(({ value }) => value.digest);
-    running.push(...(await runningTotals.existing(reader, digests, (digest) => digest)));
+    for (const state of states)
+      running.push(...(await tables[state].existing(reader, digests, (digest) => digest)));
   }
   return running;
 }
 
 /** Returns true if the entry must neither expire nor make room on a full disk. */
 export async function isEntryProtected(reader: Reader, entry: TrashEntry): Promise<boolean> {
-  const [isUnknown, running] = await Promise.all([
+  const [isUnknown, members] = await Promise.all([
     isCatchingUp(reader),
-    runningMembers(reader, entry),
+    runningMembers(reader, entry, ["running", "stopped"]),
   ]);
-  return isUnknown || running.length > 0;
+  return isUnknown || members.length > 0;
 }

@@ -1,4 +1,8 @@
 // The heartbeat that shows when no registry could receive reports (listening.store.ts).
+//
+// A process that starts cannot tell its predecessor's last heartbeat from that of a live process. So it
+// assumes an outage, unless several processes were beating just before. A process that was listening all
+// along takes that back with its next heartbeat.
 
 import { type Env, IoError, ok } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
@@ -20,41 +24,57 @@ import {
   listening,
   readListening,
 } from "./listening.store.ts";
-import { reportedNodes } from "./tables.store.ts";
+import { reportedNodes, stoppedImages } from "./tables.store.ts";
 
-/** Older outages are merged with the time between them, which only makes a silence shorter. */
 const outagesMax = 64;
+/** A process whose heartbeat is more recent counts as listening. */
+const freshMs = 1.5 * heartbeatMs;
 const pollMs = 1_000;
 
 export function createHeartbeat(env: Env, store: Store): Loop {
   const { clock } = env;
+  const id = env.random.uuid();
   let isStart = true;
+  /** What this process last stored. */
+  let own: Listening | null = null;
   /** The catch-up that this process last read, and since when, on the monotonic clock. */
   let watched: { readonly catchUp: string | null; readonly sinceMs: number } | null = null;
   const leftMs = (): number => (watched?.sinceMs ?? 0) + catchUpMs - clock.monotonic();
 
-  /** Returns the catch-up that is stored afterwards. */
-  async function beat(transaction: Transaction): Promise<string | null> {
-    const [before, hasNodes] = await Promise.all([
+  async function beat(transaction: Transaction): Promise<Listening | null> {
+    const [before, hasNodes, hasStopped] = await Promise.all([
       readListening(transaction),
       hasRows(transaction, reportedNodes.range()),
+      hasRows(transaction, stoppedImages.range()),
     ]);
-    if (!hasNodes) {
+    if (!hasNodes && !hasStopped) {
       if (before !== null) listening.delete(transaction, null);
       return null;
     }
-    const nowMs = clock.now();
-    const isResumed = isStart || (before !== null && isInterrupted(transaction, before));
-    const isOver = before?.catchUp === watched?.catchUp && leftMs() <= 0;
-    const earlier = isOver ? null : (before?.catchUp ?? null);
-    const record: Listening = {
-      seenMs: nowMs,
-      storeMs: millisecondsOf(transaction.startTs),
-      catchUp: isResumed ? env.random.uuid() : earlier,
-      outages: isResumed && before !== null ? withOutage(before, nowMs) : (before?.outages ?? []),
-    };
+    const now = { seenMs: clock.now(), storeMs: millisecondsOf(transaction.startTs), by: id };
+    const record: Listening =
+      before === null
+        ? { ...now, sharedMs: 0, catchUp: isStart ? env.random.uuid() : null, outages: [] }
+        : { ...before, ...now, ...changesTo(before, now, isInterrupted(transaction, before)) };
     listening.put(transaction, null, record);
-    return record.catchUp;
+    return record;
+  }
+
+  function changesTo(
+    before: Listening,
+    { seenMs, storeMs }: Pick<Listening, "seenMs" | "storeMs">,
+    wasInterrupted: boolean,
+  ): Partial<Listening> {
+    const isFresh = (ms: number): boolean => Math.abs(storeMs - ms) <= freshMs;
+    if (wasInterrupted) return { catchUp: env.random.uuid(), outages: withOutage(before, seenMs) };
+    if (isStart) {
+      if (isFresh(before.sharedMs)) return {};
+      // A catch-up ends only after one process has run through all of it, so it needs no renewal.
+      return { catchUp: before.catchUp ?? env.random.uuid(), outages: withOutage(before, seenMs) };
+    }
+    const catchUp = before.catchUp === watched?.catchUp && leftMs() <= 0 ? null : before.catchUp;
+    if (own === null || before.by === id || !isFresh(own.storeMs)) return { catchUp };
+    return { sharedMs: storeMs, catchUp: own.catchUp && catchUp, outages: own.outages };
   }
 
   return loop({
@@ -63,13 +83,14 @@ export function createHeartbeat(env: Env, store: Store): Loop {
     everyMs: heartbeatMs,
     retry: 5_000,
     async run() {
-      const saved = await runTransaction<string | null, never>(store, async (transaction) =>
+      const saved = await runTransaction<Listening | null, never>(store, async (transaction) =>
         ok(await beat(transaction)),
       );
       if (!saved.ok)
         throw new IoError("unavailable", `cannot store the heartbeat: ${saved.error.code}`);
       isStart = false;
-      const catchUp = saved.value;
+      own = saved.value;
+      const catchUp = own?.catchUp ?? null;
       if (catchUp !== watched?.catchUp) watched = { catchUp, sinceMs: clock.monotonic() };
       if (catchUp === null) return undefined;
       return { waitMs: Math.min(Math.max(Math.ceil(leftMs()), pollMs), heartbeatMs) };
@@ -77,11 +98,20 @@ export function createHeartbeat(env: Env, store: Store): Loop {
   });
 }
 
+/**
+ * Beyond `outagesMax`, the earlier of the two closest outages moves up to the later one. That keeps their
+ * total, and can only make a silence shorter.
+ */
 function withOutage({ outages, seenMs }: Listening, nowMs: number): Listening["outages"] {
   const all = [...outages, { startMs: seenMs, endMs: nowMs }];
-  const [first, second, ...rest] = all;
-  if (all.length <= outagesMax || first === undefined || second === undefined) return all;
-  return [{ startMs: first.startMs, endMs: second.endMs }, ...rest];
+  if (all.length <= outagesMax) return all;
+  const pairs = outages.map(({ startMs, endMs }, at) => {
+    const next = all[at + 1] ?? { startMs: seenMs, endMs: nowMs };
+    const gapMs = Math.max(next.startMs - endMs, 0);
+    return { at, gapMs, merged: { startMs: startMs + gapMs, endMs: next.endMs } };
+  });
+  const { at, merged } = pairs.reduce((best, each) => (each.gapMs < best.gapMs ? each : best));
+  return all.toSpliced(at, 2, merged);
 }
 
 /** Lets a job wait for the end of a catch-up. If that does not come, each deletion is refused instead. */

@@ -15,17 +15,22 @@ export interface Listening {
   readonly seenMs: number;
   /** The same on the store's clock, which all registries share. */
   readonly storeMs: number;
+  /** The process that wrote it. */
+  readonly by: string;
+  /** The store's time when a process last saw that another had written between two of its heartbeats. */
+  readonly sharedMs: number;
   /** Identifies the last start or outage, while the sources may still have to report after it. */
   readonly catchUp: string | null;
   /** Oldest first. */
   readonly outages: readonly Outage[];
 }
 
-export const heartbeatMs = 30_000;
+export const heartbeatMs = 10_000;
+const interruptedMs = 90_000;
 /** Twice the longest wait of a source between two attempts to report. */
 export const catchUpMs = 60_000;
 
-/** The record exists only while the inventory has nodes. */
+/** The record exists only while the inventory has nodes, or images that have recently stopped. */
 export const listening: Table<null, Listening> = table({
   prefix: ["running", 10],
   key: single,
@@ -36,7 +41,8 @@ export const listening: Table<null, Listening> = table({
 
 /** All earlier time counts as an outage, so the silence of every node begins again. */
 function unknownListening(nowMs: number): Listening {
-  return { seenMs: nowMs, storeMs: 0, catchUp: null, outages: [{ startMs: 0, endMs: nowMs }] };
+  const outages = [{ startMs: 0, endMs: nowMs }];
+  return { seenMs: nowMs, storeMs: 0, by: "", sharedMs: 0, catchUp: null, outages };
 }
 
 export async function readListening(reader: Reader): Promise<Listening | null> {
@@ -46,7 +52,7 @@ export async function readListening(reader: Reader): Promise<Listening | null> {
 
 /** Returns true if the heartbeats have stopped, as after an outage or in a restored store. */
 export function isInterrupted(reader: Reader, { storeMs }: Listening): boolean {
-  return Math.abs(millisecondsOf(reader.startTs) - storeMs) > 3 * heartbeatMs;
+  return Math.abs(millisecondsOf(reader.startTs) - storeMs) > interruptedMs;
 }
 
 /** Returns true while containers may have started that their sources have not had time to report. */

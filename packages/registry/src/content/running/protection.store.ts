@@ -7,12 +7,15 @@ import type { Cause, CauseType } from "../../base/index.ts";
 import type { ManifestOf } from "../manifests/manifest-records.ts";
 import { subjectsOf } from "../tags/accessory-tags.ts";
 import { isCatchingUp } from "./listening.store.ts";
-import { reachable, runningDigestsOf, runsAnything } from "./running.store.ts";
-import { runningTotals } from "./tables.store.ts";
+import { formsOf, protectsAnything, reachable } from "./running.store.ts";
+import { type Deleter, mayTakeStopped } from "./stopped.store.ts";
+import { runningTotals, stoppedImages } from "./tables.store.ts";
 
 export type Protection =
   /** `subject` is the running image, if the manifest is its accessory. */
   | { readonly type: "running"; readonly nodes: number; readonly subject: Digest | null }
+  /** It, or the image that it belongs to, has recently stopped (stopped.store.ts). */
+  | { readonly type: "stopped" }
   /** Any image may be running (`isCatchingUp`). */
   | { readonly type: "unknown" };
 
@@ -36,48 +39,60 @@ export function sparedBy(cause: Cause | undefined): Spared | null {
   return (cause && sparedByCause[cause.type]) ?? null;
 }
 
+/** Without a cause, a deletion leaves the accessories too, and an image that has recently stopped. */
+export interface AutomaticDeletion extends Deleter {
+  readonly spared?: Spared | undefined;
+}
+
 /** Returns the protection of each manifest, or null for one that may be deleted. */
 export async function findProtections(
   reader: Reader,
   manifests: readonly ManifestOf[],
-  spared: Spared = "image and accessories",
+  by: AutomaticDeletion = {},
 ): Promise<(Protection | null)[]> {
   if (manifests.length === 0) return [];
-  const [isUnknown, hasAny] = await Promise.all([isCatchingUp(reader), runsAnything(reader)]);
+  const [isUnknown, hasAny] = await Promise.all([isCatchingUp(reader), protectsAnything(reader)]);
   const otherwise: Protection | null = isUnknown ? { type: "unknown" } : null;
   if (!hasAny) return manifests.map(() => otherwise);
   return Promise.all(
-    manifests.map(async (each) => (await findRunning(reader, each, spared)) ?? otherwise),
+    manifests.map(async (each) => (await findUse(reader, each, by)) ?? otherwise),
   );
 }
 
 export async function findProtection(
   reader: Reader,
   of: ManifestOf,
-  spared?: Spared,
+  by?: AutomaticDeletion,
 ): Promise<Protection | null> {
-  return (await findProtections(reader, [of], spared))[0] ?? null;
+  return (await findProtections(reader, [of], by))[0] ?? null;
 }
 
-async function findRunning(
+/** Like `findProtection`, but it goes only by what the nodes have reported. */
+export async function findUse(
   reader: Reader,
   { repository, digest: own }: ManifestOf,
-  spared: Spared,
+  by: AutomaticDeletion,
 ): Promise<Protection | null> {
   const subjectsOfAll = async (digests: readonly Digest[]) =>
     (await Promise.all(digests.map((digest) => subjectsOf(reader, { repository, digest })))).flat();
+  const spared = by.spared ?? sparedBy(by.cause);
+  let hasStopped = false;
   for (const digest of spared === "image" ? [own] : await reachable(own, subjectsOfAll)) {
-    const running = await runningDigestsOf(reader, { repository, digest });
-    if (running.length === 0) continue;
-    const totals = await runningTotals.withFallback({ nodes: 1 }).getMany(reader, running);
+    const forms = await formsOf(reader, { repository, digest });
+    const [totals, stopped] = await Promise.all([
+      runningTotals.withFallback({ nodes: 1 }).getMany(reader, forms),
+      stoppedImages.hasMany(reader, forms),
+    ]);
     const nodes = totals.reduce((sum, each) => sum + (each?.nodes ?? 0), 0);
-    return { type: "running", nodes, subject: digest === own ? null : digest };
+    if (nodes > 0) return { type: "running", nodes, subject: digest === own ? null : digest };
+    hasStopped ||= stopped.includes(true);
   }
-  return null;
+  return hasStopped && !(await mayTakeStopped(reader, repository, by)) ? { type: "stopped" } : null;
 }
 
 /** Names no node, because a project's members can read the logs of its jobs. */
 export function explainProtection(protection: Protection): string {
+  if (protection.type === "stopped") return "it has stopped only recently";
   if (protection.type === "unknown") return "the nodes have not yet reported what is running";
   const { nodes, subject } = protection;
   const runs = `runs on ${nodes} ${nodes === 1 ? "node" : "nodes"}`;

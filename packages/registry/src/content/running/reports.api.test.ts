@@ -71,7 +71,7 @@ check("an invalid report is refused, and nothing of its request is stored", asyn
     [{ state: undefined }, /is missing "state"/],
     [{ state: null }, /removes a node/],
     [{ since: "s1" }, /state stays the same/],
-    [{ images: many }, /at most 800 items/],
+    [{ images: many }, /at most 700 items/],
     [{ images: [image(1), image(1)] }, /repeats the digest/],
     [{ images: [image(1, { digest: "sha256:AB" })] }, /no sha256 or sha512 digest/],
     [{ images: [image(1, { count: -1 })] }, /at least 0/],

@@ -18,11 +18,12 @@ import {
   reportedNodes,
   runningTotals,
   startedDigests,
+  stoppedImages,
 } from "./tables.store.ts";
 
 /** A confirmation is written only if the stored one is older, so that most cost no write. */
 export const confirmedStepMs = 4 * 60_000;
-/** Each change writes up to three keys, and up to 3 KiB. A node always fits in a transaction of its own. */
+/** Each change writes up to four keys, and up to 3 KiB. A node always fits in a transaction of its own. */
 const changesTogetherMax = 1_000;
 const nodesTogetherMax = 250;
 /** Further containers are only counted. */
@@ -179,6 +180,8 @@ async function write(
   for (const [digest, total] of after) {
     if (total.nodes > 0) runningTotals.put(transaction, digest, total);
     else runningTotals.delete(transaction, digest);
+    // `removeNode` passes no time, because dropping a node ends the protection at once.
+    if (total.nodes <= 0 && nowMs > 0) stoppedImages.put(transaction, digest, { stoppedMs: nowMs });
   }
   const started = [...after].filter(([digest, { nodes }]) => nodes > 0 && !before.get(digest));
   if (started.length > 0)

@@ -8,7 +8,7 @@ import { manifestOutlines } from "../manifests/content-records.ts";
 import { copyOrigins, lazyCopies } from "../manifests/lazy-copies.ts";
 import type { ManifestOf } from "../manifests/manifest-records.ts";
 import { referenceRows } from "../references.ts";
-import { runningTotals } from "./tables.store.ts";
+import { runningTotals, stoppedImages } from "./tables.store.ts";
 
 /** The limit for the digests in each direction. No image has this many platforms or indexes. */
 const relativesMax = 1_000;
@@ -16,6 +16,11 @@ const relativesMax = 1_000;
 /** Returns false if the inventory is empty, which saves the reads for each artifact. */
 export function runsAnything(reader: Reader): Promise<boolean> {
   return hasRows(reader, runningTotals.range());
+}
+
+/** Like `runsAnything`, but an image that has recently stopped counts too. */
+export async function protectsAnything(reader: Reader): Promise<boolean> {
+  return (await runsAnything(reader)) || hasRows(reader, stoppedImages.range());
 }
 
 /**

@@ -1,4 +1,4 @@
-// Lets an operator drop nodes that are gone for good, without waiting for their silence to run out.
+// Lists the silent nodes, and lets an operator drop those that are gone for good without waiting.
 
 import type { XStatic } from "typebox/schema";
 import {
@@ -10,9 +10,14 @@ import {
   reply,
   route,
 } from "../../access/index.ts";
-import { type ApiForgottenNodes, forgottenNodesSchema } from "../../base/index.ts";
+import {
+  type ApiForgottenNodes,
+  type ApiSilentNodes,
+  forgottenNodesSchema,
+  silentNodesMax,
+  silentNodesSchema,
+} from "../../base/index.ts";
 import { allDroppedNodes, forgetNode, silentAfterMs, timedNodes } from "./silence.store.ts";
-import type { NodeId } from "./tables.store.ts";
 
 const name = { type: "string", minLength: 1, maxLength: 320 } as const;
 const query = {
@@ -21,7 +26,20 @@ const query = {
 } as const;
 type Query = XStatic<typeof query>;
 
+type FoundNode = ApiSilentNodes["items"][number];
+
 export const silenceRoutes = [
+  route({
+    operation: "sampanListSilentNodes",
+    method: "GET",
+    path: "/api/v2.0/running/silent-nodes",
+    access: { system: "running:list" },
+    schema: { reply: silentNodesSchema },
+    async handle(context: Context): Promise<ApiReply<ApiSilentNodes>> {
+      const nodes = await findNodes(context, { silent: true });
+      return reply(200, { items: nodes.slice(0, silentNodesMax), total: nodes.length });
+    },
+  }),
   route({
     operation: "sampanForgetRunningNodes",
     method: "DELETE",
@@ -62,19 +80,18 @@ async function forget(
 }
 
 /** A node that was dropped counts as silent. */
-async function findNodes({ env, store }: Context, given: Query): Promise<NodeId[]> {
-  const found: NodeId[] = [];
+async function findNodes({ env, store }: Context, given: Query): Promise<FoundNode[]> {
+  const found: FoundNode[] = [];
   const listed = new Set<string>();
-  const consider = (each: NodeId & { readonly name: string }, isSilent: boolean): void => {
-    const { source, node } = each;
+  const consider = ({ source, node, name, dropped }: FoundNode, isSilent: boolean): void => {
     const key = JSON.stringify([source, node]);
-    const isNamed = given.node === undefined || given.node === node || given.node === each.name;
+    const isNamed = given.node === undefined || given.node === node || given.node === name;
     if (!isNamed || source !== (given.source ?? source) || listed.has(key)) return;
     listed.add(key);
-    if (isSilent || given.silent !== true) found.push({ source, node });
+    if (isSilent || given.silent !== true) found.push({ source, node, name, dropped });
   };
   for await (const each of timedNodes(env.clock, store))
-    consider(each, each.silentMs >= silentAfterMs);
-  for await (const each of allDroppedNodes(store)) consider(each, true);
+    consider({ ...each, dropped: false }, each.silentMs >= silentAfterMs);
+  for await (const each of allDroppedNodes(store)) consider({ ...each, dropped: true }, true);
   return found;
 }

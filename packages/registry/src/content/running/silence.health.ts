@@ -1,5 +1,5 @@
 // Reports the nodes that have stopped reporting what they run. Each check has one finding for all nodes,
-// because a lost supernode silences thousands.
+// because a lost supernode silences thousands. They name no node, because that needs `running:list`.
 
 import type { Env } from "@sampan/env";
 import { type HealthCheck, type Problem, roughDuration } from "@sampan/env/health";
@@ -18,9 +18,10 @@ interface Deps {
   readonly store: Store;
 }
 
-const namesMax = 5;
 const intervalMs = 300_000;
-const forget = "`sampan running forget NODE`, or `sampan running forget --silent` for all";
+const remedy =
+  "`sampan running silent` lists the nodes. Start the agent or the reporter. If a node is gone for " +
+  "good, run `sampan running forget NODE`, or `sampan running forget --silent` for all.";
 
 export const silenceChecks: readonly HealthCheck<Deps>[] = [
   {
@@ -44,19 +45,19 @@ export const silenceChecks: readonly HealthCheck<Deps>[] = [
 ];
 
 async function findSilent({ env, store }: Deps): Promise<Problem[]> {
-  const silent: { name: string; silentMs: number }[] = [];
-  for await (const { name, images, silentMs } of timedNodes(env.clock, store))
-    if (images > 0 && silentMs >= silentAfterMs) silent.push({ name, silentMs });
-  const [longest] = silent.sort((a, b) => b.silentMs - a.silentMs);
-  if (longest === undefined) return [];
-  const leftMs = Math.max(droppedAfterMs - longest.silentMs, 60_000);
+  const silent: number[] = [];
+  for await (const { images, silentMs } of timedNodes(env.clock, store))
+    if (images > 0 && silentMs >= silentAfterMs) silent.push(silentMs);
+  const [longestMs] = silent.sort((a, b) => b - a);
+  if (longestMs === undefined) return [];
+  const leftMs = Math.max(droppedAfterMs - longestMs, 60_000);
   return [
     {
       object: "nodes",
       message:
-        `No report has come from ${listed(silent)} for up to ${roughDuration(longest.silentMs)}. ` +
+        `No report has come from ${counted(silent)} for up to ${roughDuration(longestMs)}. ` +
         `The images that ran there stay protected for at least ${roughDuration(leftMs)}.`,
-      remedy: `Start the agent or the reporter. If a node is gone for good, run ${forget}.`,
+      remedy,
     },
   ];
 }
@@ -70,15 +71,13 @@ async function findDropped({ store }: Deps): Promise<Problem[]> {
     {
       object: "nodes",
       message:
-        `After 7 days of silence, the registry has dropped ${listed(dropped)}. ` +
+        `After 7 days of silence, the registry has dropped ${counted(dropped)}. ` +
         "Retention and other rules may now delete the images that ran there.",
-      remedy: `Start the agent or the reporter. If a node is gone for good, run ${forget}.`,
+      remedy,
     },
   ];
 }
 
-function listed(nodes: readonly { readonly name: string }[]): string {
-  const names = nodes.slice(0, namesMax).map(({ name }) => JSON.stringify(name));
-  const more = nodes.length > namesMax ? ` and ${nodes.length - namesMax} more` : "";
-  return `the ${nodes.length === 1 ? "node" : "nodes"} ${names.join(", ")}${more}`;
+function counted({ length }: readonly unknown[]): string {
+  return `${length} ${length === 1 ? "node" : "nodes"}`;
 }

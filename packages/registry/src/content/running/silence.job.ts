@@ -1,4 +1,5 @@
-// Drops the nodes that have been silent for too long, and later the records of that.
+// Ends protections: drops the nodes that have been silent for too long, later the records of that, and the
+// records of images that have stopped.
 
 import { type Env, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
@@ -11,6 +12,7 @@ import {
   dropSilentNode,
   timedNodes,
 } from "./silence.store.ts";
+import { releaseStopped } from "./stopped.store.ts";
 
 const everyMs = 10 * 60_000;
 
@@ -20,7 +22,10 @@ export const silenceLoop = (env: Env, store: Store): Loop =>
     effects: ["deletes-by-rule"],
     everyMs,
     delayMs: everyMs,
-    run: (signal) => dropSilentNodes(env, store, signal),
+    async run(signal) {
+      await releaseStopped(env.clock, store, signal);
+      await dropSilentNodes(env, store, signal);
+    },
   });
 
 /** A commit that fails is left to the next call. */

@@ -8,7 +8,8 @@ import { catchUpMs, isCatchingUp, listening } from "./listening.store.ts";
 import { silenceChecks } from "./silence.health.ts";
 import { dropSilentNodes } from "./silence.job.ts";
 import { dropSilentNode, timedNodes } from "./silence.store.ts";
-import { runningTotals } from "./tables.store.ts";
+import { releaseStopped, stoppedKeptMs } from "./stopped.store.ts";
+import { runningTotals, stoppedImages } from "./tables.store.ts";
 import { runOn } from "./testing/nodes.ts";
 
 const dayMs = 24 * 3_600_000;
@@ -40,6 +41,11 @@ async function openHost({ env: base, store, read }: MetaWorld) {
       heartbeat = createHeartbeat(env, store);
       await beat();
     },
+    startAnother: () => runRound(env, createHeartbeat(env, store), signal),
+    async isStopped() {
+      await releaseStopped(env.clock, store, signal);
+      return read((reader) => stoppedImages.has(reader, image.digest));
+    },
     leap(ms: number) {
       trustedTime(env.clock).history();
       leapMs += ms;
@@ -67,10 +73,10 @@ test("a silent node is protected for seven days, and its findings end by themsel
     equal(await host.findings(), "");
     await host.pass(7 * dayMs - 3_600_000);
     equal(await host.isProtected(), true);
-    match(await host.findings(), /^No report has come from the node "worker" for/);
+    match(await host.findings(), /^No report has come from 1 node for/);
     await host.pass(2 * 3_600_000);
     equal(await host.isProtected(), false);
-    match(await host.findings(), /^After 7 days .* dropped the node "worker"\./);
+    match(await host.findings(), /^After 7 days .* dropped 1 node\./);
     await host.pass(3 * dayMs + 3_600_000);
     await host.isProtected();
     equal(await host.findings(), "");
@@ -124,4 +130,38 @@ test("a quick restart and a damaged heartbeat each begin a catch-up that ends", 
       await host.pass(catchUpMs / 2);
     }
     equal(await meta.read(isCatchingUp), false);
+  }));
+
+test("a stopped image stays protected for an hour in which a registry ran", () =>
+  withMeta({}, async (meta) => {
+    const host = await openHost(meta);
+    await runOn(host, "worker", []);
+    await host.restart(dayMs);
+    await host.pass(stoppedKeptMs - 60_000);
+    equal(await host.isStopped(), true);
+    await host.pass(120_000);
+    equal(await host.isStopped(), false);
+  }));
+
+test("a dead node is dropped on time by a registry that restarts every hour", () =>
+  withMeta({}, async (meta) => {
+    const host = await openHost(meta);
+    for (let hour = 1; hour <= 7 * 24 + 1; hour += 1) {
+      await host.pass(3_600_000);
+      await host.restart(600_000);
+      if (hour === 7 * 24 - 1) equal(await host.isProtected(), true);
+    }
+    equal(await host.isProtected(), false);
+  }));
+
+test("a registry that keeps crashing beside a healthy one is no outage", () =>
+  withMeta({}, async (meta) => {
+    const host = await openHost(meta);
+    await host.startAnother();
+    for (let round = 0; round < 3; round += 1) {
+      await host.pass(0);
+      await host.startAnother();
+      const record = await meta.read((reader) => listening.get(reader, null));
+      deepEqual([record?.catchUp, record?.outages], [null, []]);
+    }
   }));

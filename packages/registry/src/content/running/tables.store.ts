@@ -71,6 +71,15 @@ export const runningTotals: Table<Digest, RunningTotals> = table({
   },
 });
 
+/** When a digest's last container stopped. It stays protected until silence.job.ts removes the record. */
+export const stoppedImages: Table<Digest, { readonly stoppedMs: number }> = table({
+  prefix: ["running", 12],
+  key: digest,
+  value: json<{ readonly stoppedMs: number }>(),
+  name: "the time when the image stopped",
+  repair: ({ nowMs }) => ({ stoppedMs: nowMs }),
+});
+
 /** The digests that ran nowhere before, by the transaction that added them. The scanner removes them. */
 export const startedDigests: Table<bigint, { readonly digests: readonly Digest[] }> = table({
   prefix: ["running", 16],

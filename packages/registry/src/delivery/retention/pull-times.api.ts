@@ -69,9 +69,12 @@ async function listPullTimes(
   const onlyRunning = request.query.only_running === true;
   const replicas = await createReplicaPulls(env, { store, connect })(name, { asked, onlyRunning });
   if (replicas === null) return reply(200, { pulls: [], complete: true, asked });
-  const running = [...replicas.running.union(await listRunningIn(store, name))].slice(0, pullsMax);
+  const list = async (state: "running" | "stopped"): Promise<string[]> =>
+    [...replicas[state].union(await listRunningIn(store, name, state))].slice(0, pullsMax);
+  const [running, stopped] = await Promise.all([list("running"), list("stopped")]);
+  const inUse = { running, ...(stopped.length > 0 && { stopped }) };
   if (onlyRunning)
-    return reply(200, { pulls: [], running, complete: false, asked: [...replicas.asked] });
+    return reply(200, { pulls: [], ...inUse, complete: false, asked: [...replicas.asked] });
 
   await flushPulls(env.clock.monotonic() - pullsAgeMsMax);
   const ages = new Ages(env.clock);
@@ -92,7 +95,7 @@ async function listPullTimes(
     pulls: [...agesMs]
       .slice(0, pullsMax)
       .map(([digest, ms]) => ({ digest, age_ms: Math.max(Math.floor(ms), 0) })),
-    running,
+    ...inUse,
     // A replicated deletion does not name its rule, so it would reach the replicas without pull times.
     complete: replicas.isComplete && replicas.uncounted.length === 0 && agesMs.size <= pullsMax,
     asked: [...replicas.asked],

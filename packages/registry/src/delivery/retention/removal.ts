@@ -113,8 +113,8 @@ async function verdictOf(removal: Removal, code: string): Promise<Verdict> {
   return code === "contended" || code === "undetermined" ? "ERR" : "CHANGED";
 }
 
-export const verdictFor = ({ type }: Protection): Verdict =>
-  type === "running" ? "RUNNING" : "UNCERTAIN";
+const protectedVerdicts = { running: "RUNNING", stopped: "STOPPED", unknown: "UNCERTAIN" } as const;
+export const verdictFor = ({ type }: Protection): Verdict => protectedVerdicts[type];
 
 /** Returns the verdicts. One is `DEL` if nothing prevents the deletion, which a dry run then records. */
 export async function planRemovals(
@@ -256,7 +256,7 @@ export async function removeTag(removal: Removal, item: Item): Promise<Verdict> 
   let protection: Protection | null = null;
   const deletion = { repository, tag, digest, actor, cause: removal.cause, nowMs: env.clock.now() };
   const deleted = await deleteTagUnless(store, deletion, async (transaction) => {
-    protection = await findProtection(transaction, { repository, digest });
+    protection = await findProtection(transaction, { repository, digest }, deletion);
     isKept = protection !== null || (await mustKeep(transaction));
     if (!isKept)
       await spareCopies(transaction, removal.sparingPolicies(item), {

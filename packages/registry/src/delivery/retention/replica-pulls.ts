@@ -24,6 +24,8 @@ export interface ReplicaPulls {
   readonly pulledMs: Map<string, number>;
   /** The digests that run from any replica. One that is not asked refuses their deletion itself. */
   readonly running: Set<string>;
+  /** Those that have recently stopped there. */
+  readonly stopped: Set<string>;
   /** False if a replica that keeps pull times, or may keep them, did not tell them all. */
   isComplete: boolean;
   /** The policies whose replicas keep no pull times. */
@@ -130,10 +132,11 @@ export function createReplicaPulls(
     }
     found.asked = [...new Set([...found.asked, ...answer.asked])];
     const nowMs = env.clock.now();
-    const { running = [] } = answer;
-    const digests = [...answer.pulls.map(({ digest }) => digest), ...running];
+    const { running = [], stopped = [] } = answer;
+    const digests = [...answer.pulls.map(({ digest }) => digest), ...running, ...stopped];
     const origins = await findReducedFrom(store, { policy, destination: name }, digests);
     for (const digest of running) found.running.add(digest).add(origins.get(digest) ?? digest);
+    for (const digest of stopped) found.stopped.add(digest).add(origins.get(digest) ?? digest);
     for (const { digest, age_ms: ageMs } of answer.pulls) {
       for (const each of [digest, origins.get(digest) ?? digest])
         found.pulledMs.set(each, Math.max(found.pulledMs.get(each) ?? 0, nowMs - ageMs));
@@ -147,6 +150,7 @@ export function createReplicaPulls(
     const found: ReplicaPulls = {
       pulledMs: new Map(),
       running: new Set(),
+      stopped: new Set(),
       isComplete: true,
       uncounted: [],
       warnings: [],

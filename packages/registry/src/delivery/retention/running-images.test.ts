@@ -2,6 +2,7 @@
 
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
+import { startExecution } from "../../base/index.ts";
 import { runLoops, runRound } from "../../base/meta/loop-runner.ts";
 import {
   type MetaWorld,
@@ -9,14 +10,17 @@ import {
   type TestManifest,
   testImage,
   testIndex,
+  value,
   withMeta,
 } from "../../base/meta/testing/meta-world.ts";
+import { deleteArtifact } from "../../content/artifacts/deletion/artifact-removal.store.ts";
 import { deleteUntagged, estimateUntagged } from "../../content/gc/untagged.ts";
 import { attachCopy } from "../../content/lazy-pull/testing/attach-copy.ts";
 import { createHeartbeat } from "../../content/running/listening.job.ts";
 import { catchUpMs } from "../../content/running/listening.store.ts";
 import { explainProtection, type Protection } from "../../content/running/protection.store.ts";
-import { runOn } from "../../content/running/testing/nodes.ts";
+import { outwaitStopped, runOn } from "../../content/running/testing/nodes.ts";
+import { saveTrashSettings } from "../../content/trash/period/period.store.ts";
 import { createConnect } from "../../remote/registries/connection.ts";
 import { caughtUp, openSite } from "../../remote/replication/testing/sites.ts";
 import { createReplicaPulls } from "./replica-pulls.ts";
@@ -65,6 +69,9 @@ for (const reported of ["index", "child", "copy", "copy of a child"] as const) {
       deepEqual(await present(meta, index, child, sibling, signature), [true, true, true, true]);
       deepEqual(await present(meta, rebuilt), [false]);
       await runOn(meta, "n", []);
+      equal((await runPolicy(env, { store }))?.running, 0);
+      deepEqual(await present(meta, index, child, signature), [true, true, true]);
+      await outwaitStopped(meta);
       await runPolicy(env, { store });
       deepEqual(await present(meta, index, child, signature), [false, false, false]);
     }));
@@ -111,6 +118,26 @@ test("a running image without a tag stays, with a signature in a repository of i
     deepEqual(await collect(meta), reasons);
     deepEqual(await present(meta, running, signature, idle), [true, true, false]);
   }));
+
+for (const [trigger, isPermanent, isKept] of [
+  ["MANUAL", false, false],
+  ["MANUAL", true, true],
+  ["SCHEDULE", false, true],
+] as const) {
+  test(`an image that has just stopped: ${trigger}, permanent ${isPermanent}, kept ${isKept}`, () =>
+    withMeta({}, async (meta) => {
+      value(await saveTrashSettings(meta.store, { retentionMs: 86_400_000 }));
+      const image = await push(meta, testImage("a"), "a");
+      for (const images of [[image], []]) await runOn(meta, "n", images);
+      const by = { actor: "ann", nowMs: meta.env.clock.now() };
+      const run = { ...by, vendor: { type: "TEST", id: 1 }, trigger, attributes: {}, tasks: [] };
+      const { id } = value(await startExecution(meta.store, run));
+      const cause = { type: "retention", executionId: id } as const;
+      const of = { repository: app, digest: image.digest };
+      await deleteArtifact(meta.store, { ...of, ...by, cause, isPermanent });
+      deepEqual(await present(meta, image), [isKept]);
+    }));
+}
 
 test("a referrer that runs outlives its subject", () =>
   withMeta({}, async (meta) => {
@@ -171,6 +198,8 @@ test("an image that runs at the end of a chain of replicas stays everywhere", as
   await runOn(edge, "n", [old]);
   deepEqual(await retain(), { v1: [true, true], v2: [false, false] });
   await runOn(edge, "n", []);
+  deepEqual(await retain(), { v1: [true, true], v2: [false, false] });
+  await outwaitStopped(edge);
   deepEqual(await retain(), { v1: [false, false], v2: [false, false] });
 });
 
@@ -186,6 +215,11 @@ test("a replica keeps a running image and its tag when the source deletes them",
     [await replica.digestOf(app, "a"), await replica.digestOf(app, "b")],
     [running.digest, null],
   );
+  const byHarbor = await fetch(`${replica.url}/v2/${app}/manifests/${running.digest}`, {
+    method: "DELETE",
+    headers: { "user-agent": "harbor-registry-client" },
+  });
+  equal(byHarbor.status, 412);
   // A user's deletion through /v2/ is not refused.
   await replica.remove(app, running.digest);
   equal(await replica.digestOf(app, running.digest), null);

@@ -2,8 +2,8 @@
 // container may need its tag for its next start. Each deletion checks the local inventory again.
 
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { withSnapshot } from "../../base/index.ts";
-import { explainProtection, findProtections } from "../../content/index.ts";
+import { type Cause, withSnapshot } from "../../base/index.ts";
+import { explainProtection, findProtections, mayTakeStopped } from "../../content/index.ts";
 import { type RetentionDeps, verdictFor } from "./removal.ts";
 import type { ReplicaPulls } from "./replica-pulls.ts";
 import type { Verdict } from "./task-log.core.ts";
@@ -14,7 +14,7 @@ export type FindRunning = (
 
 /** Without `known`, it asks the replicas when an artifact would first be deleted. */
 export function runningFinder(
-  { store, replicaPulls }: RetentionDeps,
+  { store, replicaPulls, cause }: RetentionDeps & { readonly cause: Cause },
   {
     repository,
     known,
@@ -31,9 +31,14 @@ export function runningFinder(
     const kept: Awaited<ReturnType<FindRunning>> = new Map();
     if (digests.length === 0) return kept;
     replicas ??= ask();
-    const atReplicas = (await replicas)?.running;
+    const atReplicas = await replicas;
     const manifests = digests.map((digest) => ({ repository, digest }));
-    const protections = await withSnapshot(store, (reader) => findProtections(reader, manifests));
+    const [protections, takesStopped] = await withSnapshot(store, (reader) =>
+      Promise.all([
+        findProtections(reader, manifests, { cause }),
+        !atReplicas?.stopped.size || mayTakeStopped(reader, repository, { cause }),
+      ]),
+    );
     for (const [at, digest] of digests.entries()) {
       const protection = protections[at];
       if (protection)
@@ -41,8 +46,10 @@ export function runningFinder(
           verdict: verdictFor(protection),
           reason: explainProtection(protection),
         });
-      else if (atReplicas?.has(digest))
+      else if (atReplicas?.running.has(digest))
         kept.set(digest, { verdict: "RUNNING", reason: "it runs from a replica" });
+      else if (!takesStopped && atReplicas?.stopped.has(digest))
+        kept.set(digest, { verdict: "STOPPED", reason: "it has recently stopped at a replica" });
     }
     return kept;
   };

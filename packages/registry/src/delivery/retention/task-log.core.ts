@@ -16,6 +16,8 @@ export type Verdict =
   | "RESTORED"
   /** A node runs it, here or from a replica. */
   | "RUNNING"
+  /** Its last container has recently stopped. */
+  | "STOPPED"
   /** Its last pull may have been lost, or the nodes have yet to report. */
   | "UNCERTAIN"
   /** It was pushed, tagged, labelled or pulled during the run. */

@@ -172,7 +172,7 @@ async function isProtected(
   digests: readonly Digest[],
 ): Promise<boolean> {
   const manifests = digests.map((digest) => ({ repository, digest }));
-  return (await findProtections(reader, manifests, "image")).some((each) => each !== null);
+  return (await findProtections(reader, manifests, { cause })).some((each) => each !== null);
 }
 
 const isLocalTag = (value: Uint8Array | null) =>

@@ -83,6 +83,8 @@ test("a running image is not evicted, even if it alone exceeds the limit", async
     running.map(({ manifest }) => manifest),
   );
   assert.deepEqual(await world.evict(), ["a", "big", "c"]);
+  await runOn(world, "n", []);
+  assert.deepEqual(await world.evict(), ["a", "big", "c"]);
 });
 
 test("an image larger than the limit is evicted first, and never pushes out the others", async (context) => {

@@ -13,7 +13,7 @@ import {
 } from "../../base/meta/testing/meta-world.ts";
 import type { ApiRunningImage, ApiVulnerabilityItem } from "../../base/schema/index.ts";
 import { tieCopy } from "../../content/manifests/lazy-copies.ts";
-import { runOn } from "../../content/running/testing/run-on.ts";
+import { runOn } from "../../content/running/testing/nodes.ts";
 import { finding, pushScanned } from "./testing/scanned.ts";
 
 const v2 = "GET /api/v2.0";
@@ -21,7 +21,8 @@ const web = `${v2}/projects/library/repositories/web/artifacts`;
 const flaw = finding("CVE-2024-0001", "Critical", 9.8);
 const foreign = digestOf("an image of another registry");
 
-async function seed({ store }: Api) {
+async function seed(api: Api) {
+  const { store } = api;
   const image = await pushScanned(store, "library/web:amd64", [flaw]);
   const index = testIndex([testImage("library/web:amd64")]);
   value(await pushManifest(store, repository("library/web"), index, ["v1"]));
@@ -29,10 +30,8 @@ async function seed({ store }: Api) {
   const app = await pushScanned(store, "team/app:v1", [flaw]);
   const unscanned = testImage("unscanned");
   await pushImage(store, repository("team/new"), unscanned, ["v1"]);
-  await runOn(store, {
-    "n-10": [index.digest, index.digest, app.digest],
-    "n-2": [index.digest, foreign, unscanned.digest],
-  });
+  await runOn(api, "n-10", [index, index, app]);
+  await runOn(api, "n-2", [index, { digest: foreign }, unscanned]);
   return { image, index, app };
 }
 
@@ -40,6 +39,7 @@ const rowsOf = ({ json }: Answer): string[] =>
   json.items.map((it: ApiRunningImage) => `${it.repository_name} ${it.status}`).sort();
 
 check("an artifact has counts for its readers, and names for administrators", async (api) => {
+  const startMs = api.env.clock.now();
   const outsider = await api.addUser("olga");
   await pushScanned(api.store, "library/web:early", []);
   equal((await api.call(`${web}/early?with_running=true`)).json.running, undefined);
@@ -57,18 +57,20 @@ check("an artifact has counts for its readers, and names for administrators", as
 
   const page = await api.call(`${web}/v1/running?page=2&page_size=1`);
   equal(page.headers.get("x-total-count"), "2");
+  const confirmed = page.json.items[0].confirmed_time;
+  equal(Date.parse(confirmed) >= startMs, true);
   deepEqual(page.json.items, [
     {
-      source: "test",
+      source: "agents",
       node: "n-10",
       name: "n-10",
       image: "registry.example.com/app:1",
       containers: 2,
       container_names: ["pod-0", "pod-1"],
-      confirmed_time: "1970-01-01T00:00:01.000Z",
+      confirmed_time: confirmed,
     },
   ]);
-  await runOn(api.store, { "n-2": [index.digest, image.digest] });
+  await runOn(api, "n-2", [index, image]);
   deepEqual((await api.call(`${web}/v1/running`, outsider)).json, { nodes: 2, containers: 4 });
 });
 
@@ -95,9 +97,9 @@ check("running images are listed by state, and only to their readers", async (ap
   const body = { metadata: { trash_retention: "7d" } };
   equal((await api.call("PUT /api/v2.0/projects/team", { body })).status, 200);
   const deletion = `DELETE /api/v2.0/projects/team/repositories/app/artifacts/${app.digest}`;
-  await runOn(api.store, { "n-10": [] });
+  await runOn(api, "n-10", []);
   equal((await api.call(deletion)).status, 200);
-  await runOn(api.store, { "n-10": [app.digest] });
+  await runOn(api, "n-10", [app]);
   deepEqual(rowsOf(await api.call(`${list}?status=unknown`, guest)), ["team/app unknown"]);
   deepEqual(rowsOf(await api.call(`${list}?status=unknown`, outsider)), []);
 });
@@ -129,19 +131,21 @@ check("the searches and the summary can cover only the running images", async (a
   );
 });
 
-check("an eStargz copy that runs stands for its original", async ({ store, call }) => {
+check("an eStargz copy that runs stands for its original", async (api) => {
+  const { store, call } = api;
   const original = await pushScanned(store, "library/web:v1", [flaw]);
   const copy = testImage("copy");
   await pushImage(store, original.repository, copy, []);
   const origin = { original: original.digest, isPushed: false };
   await store.transact(async (it) => tieCopy(it, { ...original, digest: copy.digest }, origin));
-  await runOn(store, { a: [copy.digest], b: [original.digest] });
+  await runOn(api, "a", [copy]);
+  await runOn(api, "b", [original]);
   const { json } = await call(`${v2}/running/images`);
   deepEqual(
     json.items.map((it: ApiRunningImage) => [it.digest, it.status, it.running.nodes]),
     [[original.digest, "scanned", 2]],
   );
-  await runOn(store, { b: [] });
+  await runOn(api, "b", []);
   const affected = await call(`${v2}/security/affected?cve_id=${flaw.id}&running=true`);
   deepEqual(affected.json[0].running.node_names, ["a"]);
 });

@@ -44,11 +44,11 @@ import { lastPushMs } from "../../manifests/repeated-pushes.ts";
 import { type Salvaged, salvageManifest } from "../../manifests/salvage.ts";
 import {
   findProtection,
+  findUse,
   type Protection,
   type Spared,
   sparedBy,
 } from "../../running/protection.store.ts";
-import { runningDigestsOf } from "../../running/running.store.ts";
 import {
   accessoryTagsOf,
   forgetFormerAccessory,
@@ -134,8 +134,10 @@ export async function deleteArtifact(
     return immutableIn(plan, immutable);
   });
   if (blocked !== null) return err(blocked);
+  const spared = what.spared ?? sparedBy(what.cause);
   const run: Run = {
     store,
+    spared,
     origin: originOf(what),
     withdrawsNothing: what.withdrawsNothing,
     onFreed: what.onFreed,
@@ -146,10 +148,9 @@ export async function deleteArtifact(
     isResumed: false,
     queue: [],
   };
-  const spared = what.spared ?? sparedBy(what.cause);
   let protection: Protection | null = null;
   const deleted = await deleteOne(run, { ...root, salvaged }, async (reader) => {
-    protection = spared && (await findProtection(reader, root, spared));
+    protection = spared && (await findProtection(reader, root, { ...run.origin, spared }));
     if (protection !== null) return true;
     if (keepSinceMs !== null) return isManifestNeeded(reader, root, { sinceMs: keepSinceMs, gone });
     if ((await isChild(reader, root)) || (await isKept?.(reader))) return true;
@@ -180,7 +181,8 @@ export function resumeDeletion(
   const { repository, digest, keepSinceMs } = pending;
   const queue = [{ repository, digest }];
   const origin = originOf(pending);
-  return drain({ store, origin, keepSinceMs, onDeleted: () => {}, isResumed: true, queue });
+  const spared = sparedBy(origin.cause);
+  return drain({ store, origin, spared, keepSinceMs, onDeleted: () => {}, isResumed: true, queue });
 }
 
 function originOf({ actor, nowMs, cause, isPermanent }: DeletionOrigin): DeletionOrigin {
@@ -190,6 +192,8 @@ function originOf({ actor, nowMs, cause, isPermanent }: DeletionOrigin): Deletio
 interface Run {
   readonly store: Store;
   readonly origin: DeletionOrigin;
+  /** Null for a user's deletion. */
+  readonly spared: Spared | null;
   readonly withdrawsNothing?: boolean | undefined;
   readonly onFreed?: ArtifactDeletion["onFreed"];
   readonly unmarked?: Key[] | undefined;
@@ -320,8 +324,8 @@ async function deleteDependant(
     if (relation !== "copy" && (await isPushedSince(transaction, run, dependant))) return true;
     if (relation === "child" && (await run.isChildKept?.(transaction, dependant))) return true;
     // A referrer may be an image of its own, and a child may have started since its index was deleted.
-    if (sparedBy(run.origin.cause) && (await runningDigestsOf(transaction, dependant)).length > 0)
-      return true;
+    const by = { ...run.origin, spared: "image" } as const;
+    if (run.spared && (await findUse(transaction, dependant, by))) return true;
     const { keepSinceMs } = run;
     return isDependantNeeded(transaction, dependant, { removed: nothingRemoved, keepSinceMs });
   });

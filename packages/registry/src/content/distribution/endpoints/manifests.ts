@@ -7,6 +7,7 @@ import { err, trustedTime } from "@sampan/env";
 import type { Snapshot } from "@sampan/kv/txn";
 import {
   cacheHeader,
+  harborUserAgent,
   loginRequiredHeader,
   mediaTypes,
   parseCacheIdentity,
@@ -381,7 +382,7 @@ async function remove(
       // A replicated deletion leaves the tag, which a container may need for its next start.
       const record =
         tagVersion === undefined ? null : await tagRecords.get(at, { repository, tag });
-      protection = record && (await findProtection(at, { repository, ...record }, "image"));
+      protection = record && (await findProtection(at, { repository, ...record }, { cause }));
       return protection !== null;
     });
     if (!deleted.ok || protection === null) return deleted;
@@ -391,5 +392,7 @@ async function remove(
     ...by,
     digest: reference.digest,
     onlyUntagged: tagVersion !== undefined,
+    // Harbor's proxy cache has the same User-Agent as its replication, but it deletes nothing upstream.
+    spared: headerOf(call.request, "user-agent") === harborUserAgent ? "image" : undefined,
   });
 }

@@ -5,14 +5,31 @@ import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import { changesOf, type Digest, nodeImagesOf } from "@sampan/oci/model";
 import { applyReports } from "../reports.store.ts";
+import { stoppedImages } from "../tables.store.ts";
 
-/** Replaces the images of the node. */
+interface Site {
+  readonly env: Env;
+  readonly store: Store;
+}
+
+/** Replaces the images of the node. Each one in the list is a container. */
 export async function runOn(
-  { env, store }: { readonly env: Env; readonly store: Store },
+  { env, store }: Site,
   node: string,
-  images: readonly { readonly digest: Digest }[],
+  images: readonly { readonly digest: string }[],
 ): Promise<void> {
-  const now = nodeImagesOf(images.map(({ digest }) => ({ digest, image: "app", name: "web" })));
+  const image = "registry.example.com/app:1";
+  const now = nodeImagesOf(
+    images.map(({ digest }, at) => ({ digest: digest as Digest, image, name: `pod-${at}` })),
+  );
   const report = { node, name: node, ...changesOf(null, now) };
   ok((await applyReports(store, "agents", [report], env.clock.now())).ok);
+}
+
+/** Ends the protection of stopped images, as if its time had passed. */
+export async function outwaitStopped({ store }: Site): Promise<void> {
+  await store.transact(async (transaction) => {
+    const digests = await stoppedImages.scanIds(transaction, stoppedImages.range(), { limit: 100 });
+    for (const digest of digests) stoppedImages.delete(transaction, digest);
+  });
 }

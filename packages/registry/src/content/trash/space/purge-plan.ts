@@ -6,7 +6,7 @@ import type { Digest } from "@sampan/oci/model";
 import { isUnreadable, withSnapshot } from "../../../base/index.ts";
 import { readBlobUses } from "../../blobs/blob-uses.ts";
 import { locateBlobs } from "../../manifests/batch-lookups.ts";
-import { runningMembers } from "../../running/in-use.store.ts";
+import { isEntryProtected } from "../../running/in-use.store.ts";
 import { isCatchingUp } from "../../running/listening.store.ts";
 import { type EntryOf, idPrefixAt } from "../entries/keys.store.ts";
 import { findEntry, membersOf } from "../entries/records.store.ts";
@@ -36,7 +36,7 @@ export async function planPurge(
   const isYoung = async ({ id }: EntryOf) =>
     (await readEntryAge(env.clock, store, period, id)) < minAgeMs;
   if (await withSnapshot(store, isCatchingUp)) return plan;
-  /** The IDs of the entries with a running image. A step names only entries that were read before. */
+  /** The IDs of the entries with a protected image. A step names only entries that were read before. */
   const running = new Set<string>();
   let planned = 0;
   let hasSkipped = false;
@@ -75,7 +75,7 @@ export async function planPurge(
 async function stepsOf(reader: Reader, entry: EntryOf): Promise<PurgeStep[] | "running"> {
   const listed = await findEntry(reader, entry);
   if (listed === null) return [];
-  if ((await runningMembers(reader, listed)).length > 0) return "running";
+  if (await isEntryProtected(reader, listed)) return "running";
   const digests = new Set<Digest>();
   for await (const { blobs } of membersOf(reader, entry))
     for (const digest of blobs) digests.add(digest);

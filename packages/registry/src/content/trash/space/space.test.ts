@@ -33,7 +33,7 @@ import { createCollector } from "../../gc/collect.job.ts";
 import { addWork } from "../../gc/work-queue.ts";
 import { condemnRepository } from "../../repositories/repository-deletion.store.ts";
 import { advanceDeletion } from "../../repositories/repository-removal.ts";
-import { runOn } from "../../running/testing/nodes.ts";
+import { outwaitStopped, runOn } from "../../running/testing/nodes.ts";
 import { createUpload, deleteUpload } from "../../uploads/uploads.ts";
 import { listedEntries } from "../entries/records.store.ts";
 import { listOldestEntries } from "../entries/search.store.ts";
@@ -301,7 +301,7 @@ check("the period of a restored entry counts from the restore", async (world) =>
   assert.equal(await world.expire(), 1);
 });
 
-check("an entry with a running image neither expires nor makes room", async (world) => {
+check("an entry with a running or just stopped image neither expires nor makes room", async (world) => {
   for (const name of "abcdefghijkl") await world.discard(`library/${name}`);
   await world.discard("library/same", testImage("library/a"));
   await runOn(world, "n", [testImage("library/a")]);
@@ -310,6 +310,8 @@ check("an entry with a running image neither expires nor makes room", async (wor
   await world.expire();
   assert.deepEqual(await world.listed(), ["a", "same"]);
   await runOn(world, "n", []);
+  assert.equal(await world.expire(), 0);
+  await outwaitStopped(world);
   assert.equal(await world.expire(), 2);
 });
 

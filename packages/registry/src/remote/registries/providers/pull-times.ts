@@ -73,5 +73,6 @@ function pullTimesIn(json: unknown): ApiPullTimes {
   });
   const asked = arrayIn(fieldOf(json, "asked")).map(textIn);
   const running = arrayIn(fieldOf(json, "running") ?? []).map(textIn);
-  return { pulls, running, complete: fieldOf(json, "complete") === true, asked };
+  const stopped = arrayIn(fieldOf(json, "stopped") ?? []).map(textIn);
+  return { pulls, running, stopped, complete: fieldOf(json, "complete") === true, asked };
 }

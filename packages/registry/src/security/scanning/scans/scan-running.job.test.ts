@@ -7,7 +7,7 @@ import { hasRows, withSnapshot } from "../../../base/index.ts";
 import { waitingTasks } from "../../../base/jobs/records.store.ts";
 import { repository } from "../../../base/meta/testing/meta-world.ts";
 import { scanRecords, startedDigests } from "../../../content/index.ts";
-import { runOn } from "../../../content/running/testing/run-on.ts";
+import { runOn } from "../../../content/running/testing/nodes.ts";
 import { artifacts, check, hasEnded, type ScanWorld, waitFor } from "../testing/scan-world.ts";
 import { outstandingMax } from "./scan-all.job.ts";
 import { imageScan } from "./scan-queue.ts";
@@ -33,7 +33,8 @@ function positionOf({ store }: ScanWorld, { digest }: Pushed): Promise<number> {
 
 /** The restart saves the wait for the loop's next round. */
 async function start(world: ScanWorld, digests: readonly string[]): Promise<void> {
-  await world.restart(() => runOn(world.store, { node: digests }));
+  const images = digests.map((digest) => ({ digest }));
+  await world.restart(() => runOn(world, "node", images));
   const isPending = () => withSnapshot(world.store, (it) => hasRows(it, startedDigests.range()));
   await waitFor(world.env, async () => !(await isPending()));
 }
