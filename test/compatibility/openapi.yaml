@@ -18924,7 +18924,7 @@ paths:
                             - count
                             - containers
                           type: object
-                        maxItems: 800
+                        maxItems: 700
                         type: array
                       name:
                         maxLength: 320

@@ -46,7 +46,7 @@ test("every deletion of a running image names its nodes and asks", async (contex
   await sampan("project delete team --yes");
   await sampan("trash purge team", asks, usage);
 
-  await sampan("running silent", /no silent nodes/);
+  await sampan("running silent", /^$/);
   await sampan("running forget", /name a node/, usage);
   await sampan("running forget --silent --yes", /^forgot 0 nodes/);
   await sampan("running forget worker --yes", /several nodes match/, failure);

@@ -149,3 +149,13 @@ check("an eStargz copy that runs stands for its original", async (api) => {
   const affected = await call(`${v2}/security/affected?cve_id=${flaw.id}&running=true`);
   deepEqual(affected.json[0].running.node_names, ["a"]);
 });
+
+check("silent nodes are listed by name, and others are not", async (api) => {
+  const clock = { ...api.env.clock, now: () => api.env.clock.now() - 3_600_000 };
+  await runOn({ env: { ...api.env, clock }, store: api.store }, "quiet", [{ digest: foreign }]);
+  await runOn(api, "lively", [{ digest: foreign }]);
+  deepEqual((await api.call(`${v2}/running/silent-nodes`)).json, {
+    items: [{ source: "agents", node: "quiet", name: "quiet", dropped: false }],
+    total: 1,
+  });
+});
