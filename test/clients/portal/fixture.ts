@@ -71,6 +71,13 @@ export async function openDialog(page: Page, name: string): Promise<Locator> {
   return page.getByRole("dialog", { name });
 }
 
+/** Chooses an item in a row's menu, and returns the dialog that it opens. */
+export async function choose(page: Page, row: string, item: string): Promise<Locator> {
+  await button(page, `Actions for ${row}`).first().click();
+  await page.getByRole("menuitem", { name: item }).click();
+  return page.getByRole("dialog");
+}
+
 /** Clicks the dialog's button, and waits until the dialog has closed. */
 export async function submit(dialog: Locator, name: string): Promise<void> {
   await button(dialog, name).click();

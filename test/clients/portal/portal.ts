@@ -3,6 +3,7 @@
 
 import type { Bench, Check, Client } from "../client.ts";
 import { actionsFlow } from "./actions-flow.ts";
+import { blockFlow } from "./block-flow.ts";
 import { browseFlows } from "./browse-flows.ts";
 import { browserNeeds, launchBrowser } from "./browser.ts";
 import { startDemo } from "./demo/demo.ts";
@@ -62,6 +63,7 @@ async function prepare({ folder, atEnd, isShortRun = false }: Bench): Promise<re
     healthFlow,
     // It evicts the node west-1, which earlier flows need.
     actionsFlow,
+    blockFlow,
     // It blocks an image, which earlier flows pull.
     runningFlow,
   ];

@@ -5,24 +5,26 @@ import { deepEqual, equal } from "node:assert/strict";
 import { changesOf, nodeImagesOf } from "@sampan/oci/model";
 import { emptyRetentionPolicy, encodeRetentionRule } from "@sampan/registry/schema";
 import { createTestKey } from "@sampan/trust/testing";
-import type { Locator, Page } from "playwright-core";
+import type { Page } from "playwright-core";
 import { waitFor } from "../../harness/wait.ts";
 import { members } from "./demo/demo.ts";
 import { buildDemoImage, buildMultiPlatformImage } from "./demo/images.ts";
 import { sign } from "./demo/repositories.ts";
 import { artifactPath, type DemoSite } from "./demo/site.ts";
-import { button, link, openDialog, submit, type TabCheck, tableRow, textbox } from "./fixture.ts";
+import {
+  button,
+  choose,
+  link,
+  openDialog,
+  submit,
+  type TabCheck,
+  tableRow,
+  textbox,
+} from "./fixture.ts";
 
 const app = "fleet/app";
 const good = buildMultiPlatformImage({ name: app, version: "good", runtime: "base" });
 const bad = buildDemoImage({ name: app, version: "bad", runtime: "base" });
-
-/** Chooses an item in a row's menu, and returns the dialog that it opens. */
-async function choose(page: Page, row: string, item: string): Promise<Locator> {
-  await button(page, `Actions for ${row}`).first().click();
-  await page.getByRole("menuitem", { name: item }).click();
-  return page.getByRole("dialog");
-}
 
 async function undo(page: Page): Promise<void> {
   await submit(page.getByRole("alert").filter({ has: button(page, "Undo") }), "Undo");
