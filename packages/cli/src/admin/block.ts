@@ -3,6 +3,7 @@
 import type { ApiBlock, ApiPendingBlocks } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
 import { printable, warn } from "../output.ts";
+import { programName } from "../program-name.ts";
 import { printList, readAll } from "./client/lists.ts";
 import { withoutHost } from "./client/names.ts";
 import { printDone } from "./client/results.ts";
@@ -43,10 +44,11 @@ const add = verb<{ reason: string }>({
     const { body: block } = await call.server.demand("POST /system/blocks", {
       body: { image: imageIn(call, given), reason: call.options.reason },
     });
+    const command = `${programName(call.terminal)} block`;
     const text = [
       `blocked ${nameOf(block)}`,
-      `To see which nodes have not confirmed it, run: sampan block pending ${block.digest}`,
-      `To undo this, run: sampan block remove ${block.digest}`,
+      `to see which nodes have not confirmed it, run: ${command} pending ${block.digest}`,
+      `to undo this, run: ${command} remove ${block.digest}`,
     ].join("\n");
     printDone(call, { text, json: block, name: block.digest });
     for (const warning of block.warnings ?? []) warn(call.terminal, warning);

@@ -14,7 +14,8 @@ test("every deletion of a running image names its nodes and asks", async (contex
   for (const tag of ["a", "b"]) await pushImage(url, "team/app", tag);
   const digest: Digest = JSON.parse(await sampan("artifact show team/app:a --json")).digest;
   const images = nodeImagesOf([{ digest, image: "team/app:a", name: "web" }]);
-  const reports = ["1", "2"].map((node) => ({ node, name: "worker", ...changesOf(null, images) }));
+  const name = "work\ner";
+  const reports = ["1", "2"].map((node) => ({ node, name, ...changesOf(null, images) }));
   const { status } = await fetch(`${url}/api/v2.0/running/reports`, {
     method: "POST",
     headers: {
@@ -25,7 +26,7 @@ test("every deletion of a running image names its nodes and asks", async (contex
   });
   equal(status, 200);
   const asks = new RegExp(
-    `team/app@${digest} is running on 2 nodes: worker, worker\\..*--yes`,
+    `team/app@${digest} is running on 2 nodes: work\ufffder, work\ufffder\\..*--yes`,
     "s",
   );
 
@@ -49,9 +50,8 @@ test("every deletion of a running image names its nodes and asks", async (contex
   await sampan("running silent", /^$/);
   await sampan("running forget", /name a node/, usage);
   await sampan("running forget --silent --yes", /^forgot 0 nodes/);
-  await sampan("running forget worker --yes", /several nodes match/, failure);
+  await sampan(`running forget ${name} --yes`, /several nodes match/, failure);
   await sampan("running forget 1 --source agents --yes", /not found/, failure);
-  for (const node of ["1", "worker"])
-    await sampan(`running forget ${node} --yes`, /^forgot 1 node/);
+  for (const node of ["1", name]) await sampan(`running forget ${node} --yes`, /^forgot 1 node/);
   await sampan("trash purge team", /^(?!.*is running).*--yes/s, usage);
 });

@@ -35,7 +35,7 @@ function lineOf({
 }: ApiInUse["images"][number]): string {
   const more = names && names.length < nodes ? ` and ${nodes - names.length} more` : "";
   const where = names ? `: ${names.join(", ")}${more}` : "";
-  return `${repository}@${digest} is running on ${counted(nodes, "node")}${where}.`;
+  return printable(`${repository}@${digest} is running on ${counted(nodes, "node")}${where}.`);
 }
 
 /** Asks if an image runs, or if `isNeeded`. With --yes, the running images become warnings. */
@@ -47,6 +47,6 @@ export async function confirmDeletion(
     isNeeded = true,
   }: { readonly running: readonly string[]; readonly isNeeded?: boolean },
 ): Promise<void> {
-  if (call.options.yes === true) for (const line of running) warn(call.terminal, printable(line));
+  if (call.options.yes === true) for (const line of running) warn(call.terminal, line);
   else if (isNeeded || running.length > 0) await confirm(call, [...running, what].join("\n"));
 }
