@@ -12,15 +12,13 @@ import { useText } from "./messages.ts";
 export interface BlockDialogProps {
   /** A digest, or `REPOSITORY@DIGEST`. Without it, the dialog asks for the image. */
   readonly image?: string;
-  /** The suggested reason, such as the ID of a vulnerability. */
-  readonly reason?: string;
   readonly onClose: () => void;
 }
 
-export function BlockDialog({ image, reason = "", onClose }: BlockDialogProps): ReactNode {
+export function BlockDialog({ image, onClose }: BlockDialogProps): ReactNode {
   const t = useText();
   const form = useForm({
-    initialValues: { image: image ?? "", reason },
+    initialValues: { image: image ?? "", reason: "" },
     validate: {
       image: (value) => (value.trim() === "" ? t("imageMissing") : null),
       reason: (value) => (value.trim() === "" ? t("reasonMissing") : null),

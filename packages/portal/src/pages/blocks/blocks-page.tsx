@@ -42,9 +42,13 @@ export function BlocksPage(): ReactNode {
         columns={[
           {
             title: t("image"),
-            cell: ({ image, digest, repositories }) => (
-              <Text size="sm" component="div" className="wrap-anywhere">
-                {image} <ShortDigest digest={digest} />
+            cell: ({ image, digest, repositories, reason }) => (
+              <Text size="sm" component="div" miw={110} className="wrap-anywhere">
+                <div>{image}</div>
+                <ShortDigest digest={digest} />
+                <Text size="xs" c="dimmed" hiddenFrom="sm">
+                  {reason}
+                </Text>
                 {repositories && (
                   <Text size="xs" c="dimmed">
                     {t("received", { repositories: repositories.join(", ") })}
@@ -55,6 +59,7 @@ export function BlocksPage(): ReactNode {
           },
           {
             title: t("reason"),
+            visibleFrom: "sm",
             cell: ({ reason }) => <span className="wrap-anywhere">{reason}</span>,
           },
           {

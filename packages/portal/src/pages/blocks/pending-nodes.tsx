@@ -1,6 +1,6 @@
 // Shows which nodes have not confirmed a block, and what keeps the blocks from reaching them.
 
-import { Alert, Button, List, Stack, Text } from "@mantine/core";
+import { Alert, Anchor, List, Stack, Text } from "@mantine/core";
 import type { ApiPendingBlocks } from "@sampan/registry/schema";
 import { CircleAlert } from "lucide-react";
 import { type ReactNode, useState } from "react";
@@ -42,9 +42,9 @@ export function PendingCell(props: PendingProps & { readonly digest: string }): 
   if (count === 0) return label;
   return (
     <>
-      <Button variant="subtle" size="compact-sm" onClick={() => setOpen(true)}>
+      <Anchor component="button" inherit fw={500} className="nowrap" onClick={() => setOpen(true)}>
         {label}
-      </Button>
+      </Anchor>
       {isOpen && <PendingDialog digest={digest} onClose={() => setOpen(false)} />}
     </>
   );

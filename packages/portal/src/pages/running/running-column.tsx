@@ -72,8 +72,8 @@ function NodesDialog({
   return (
     <Dialog title={t("whereTitle")} size="xl" onClose={onClose}>
       <Stack gap="sm">
-        <Group justify="space-between" wrap="nowrap" align="flex-start">
-          <Text size="sm" className="wrap-anywhere">
+        <Group justify="space-between" align="flex-start">
+          <Text size="sm" flex="1 1 280px" className="wrap-anywhere">
             {image}
           </Text>
           {isAdmin && (
