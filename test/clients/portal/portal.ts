@@ -61,9 +61,9 @@ async function prepare({ folder, atEnd, isShortRun = false }: Bench): Promise<re
     modelFlow,
     ...operationFlows,
     healthFlow,
+    blockFlow,
     // It evicts the node west-1, which earlier flows need.
     actionsFlow,
-    blockFlow,
     // It blocks an image, which earlier flows pull.
     runningFlow,
   ];

@@ -18,6 +18,8 @@ import { BlockDialog } from "./block-dialog.tsx";
 import { useText } from "./messages.ts";
 import { PendingCell, PendingProblems } from "./pending-nodes.tsx";
 
+const imageWidthMin = { base: 110, sm: 200 };
+
 export function BlocksPage(): ReactNode {
   const t = useText();
   const common = useCommonText();
@@ -43,7 +45,7 @@ export function BlocksPage(): ReactNode {
           {
             title: t("image"),
             cell: ({ image, digest, repositories, reason }) => (
-              <Text size="sm" component="div" miw={110} className="wrap-anywhere">
+              <Text size="sm" component="div" miw={imageWidthMin} className="wrap-anywhere">
                 <div>{image}</div>
                 <ShortDigest digest={digest} />
                 <Text size="xs" c="dimmed" hiddenFrom="sm">
