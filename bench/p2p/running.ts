@@ -36,7 +36,10 @@ export async function benchRunning({ rounds }: BenchOptions): Promise<Row[]> {
   let client: Client | undefined;
   try {
     const [address, jobPort] = [await freeAddress(), await freeAddress()];
-    const token = { SAMPAN_PREHEAT_TOKEN: adminPassword };
+    const token = {
+      SAMPAN_PREHEAT_TOKEN: adminPassword,
+      SAMPAN_CONTROL_TOKEN: `${adminPassword}-2`,
+    };
     const settings = { ...token, SAMPAN_PREHEAT_LISTEN: jobPort };
     const supernode = await startSupernode(directory, address, undefined, settings);
     servers.push(supernode);

@@ -16,6 +16,10 @@ so nothing random is rendered: a Job creates what is missing, outside the releas
 {{- if and (include "sampan.p2p.preheatSecret" .) (not $values.p2p.preheatSecret) }}
   {{- $wanted = append $wanted (dict "flag" "preheat" "name" (include "sampan.p2p.preheatSecret" .) "component" "supernode" "part" $values.p2p.supernode) }}
 {{- end }}
+{{- $control := include "sampan.p2p.controlSecret" . }}
+{{- if and $control (not $values.p2p.controlSecret) }}
+  {{- $wanted = append $wanted (dict "flag" "control" "name" $control "component" "supernode" "part" $values.p2p.supernode) }}
+{{- end }}
 {{- with include "sampan.registry.reporterSecret" . }}
   {{- $wanted = append $wanted (dict "flag" "reporter" "name" . "component" "reporter" "part" $values.registry) }}
 {{- end }}

@@ -254,7 +254,10 @@ const expectations: Readonly<Record<string, (manifests: readonly Manifest[]) => 
     );
     const mounted = fieldsNamed<string>("secretName", manifests);
     assert.equal(mounted.filter((name) => name === "sampan-preheat").length, 2);
-    assert.ok(fieldsNamed<string>("name", manifests).includes("SAMPAN_PREHEAT_MANAGES_NODES"));
+    assert.equal(mounted.filter((name) => name === "sampan-control").length, 2);
+    const names = fieldsNamed<string>("name", manifests);
+    assert.equal(names.filter((name) => name === "SAMPAN_CONTROL_TOKEN_FILE").length, 2);
+    assert.ok(names.includes("SAMPAN_PREHEAT_MANAGES_NODES"));
     assert.ok(!fieldsNamed<string[]>("args", manifests).flat().includes("--prune"));
     assert.ok(manifests.every(({ kind }) => kind !== "PersistentVolumeClaim"));
   },

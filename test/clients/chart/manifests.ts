@@ -102,6 +102,7 @@ const generatedKeys: Readonly<Record<string, readonly string[]>> = {
   "--admin": ["admin-password"],
   "--p2p-keys": ["authority.crt", "authority.key", "defaults-version", "join.key", "signing.key"],
   "--preheat": ["token"],
+  "--control": ["token"],
   "--reporter": ["token"],
   "--store-tls": ["ca.crt", "tls.crt", "tls.key"],
 };

@@ -21,7 +21,7 @@ export function secretChecks(
         const manifests = await render(everything);
         assert.deepEqual(await render(everything), manifests);
         const resourceNames = [...generatedSecrets(manifests).keys()];
-        assert.equal(resourceNames.length, 5);
+        assert.equal(resourceNames.length, 6);
         const own = manifests.filter(({ metadata }) => metadata.name.startsWith("sampan-secrets"));
         assert.deepEqual(fieldsNamed("rules", own).flat(), [
           {
@@ -57,7 +57,7 @@ export function secretChecks(
           );
           assert.deepEqual(
             [...generatedSecrets(manifests).keys()],
-            ["sampan-kv-tls", "sampan-preheat"],
+            ["sampan-kv-tls", "sampan-preheat", "sampan-control"],
           );
         });
       },

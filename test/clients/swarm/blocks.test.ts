@@ -2,7 +2,7 @@
 
 import { deepEqual, equal, match } from "node:assert/strict";
 import { randomBytes } from "node:crypto";
-import { mkdtemp, rm } from "node:fs/promises";
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -16,6 +16,7 @@ import { type AgentNode, sampan, startAgent, startNode, startSupernode } from ".
 
 const login = { username: "admin", password: "Blocks-test-1" };
 const preheatToken = "the-shared-preheat-token";
+const controlToken = "the-shared-control-token";
 
 test("a node that was offline refuses a blocked image, also with the registry down", async (context) => {
   const folder = await mkdtemp(join(tmpdir(), "sampan-blocks-"));
@@ -27,12 +28,16 @@ test("a node that was offline refuses a blocked image, also with the registry do
   const [host, jobPort] = [await freeAddress(), await freeAddress()];
   const supernode = await startSupernode(join(folder, "supernode"), {
     SAMPAN_PREHEAT_TOKEN: preheatToken,
+    SAMPAN_CONTROL_TOKEN: controlToken,
     SAMPAN_PREHEAT_LISTEN: jobPort,
   });
+  const controlFile = join(folder, "control-token");
+  await writeFile(controlFile, "not-the-token-of-the-supernode");
   running.push({ stop: () => supernode.daemon.stop() });
   const startRegistry = async () => {
     const environment = {
       SAMPAN_PREHEAT_TOKEN: preheatToken,
+      SAMPAN_CONTROL_TOKEN_FILE: controlFile,
       SAMPAN_DATA: join(folder, "registry"),
       SAMPAN_LISTEN: host,
       SAMPAN_ADVISORY_FEED: "off",
@@ -69,7 +74,10 @@ test("a node that was offline refuses a blocked image, also with the registry do
   const cacheOf = (role: string, name: string) =>
     sampan([role, "cache", "list", "--json", "--data", join(folder, name, "data")]);
   const callJobPort = (method: string, path: string, body?: object) => {
-    const headers = { authorization: `Bearer ${preheatToken}` };
+    const headers = {
+      authorization: `Bearer ${preheatToken}`,
+      "sampan-control-token": controlToken,
+    };
     return fetch(`http://${jobPort}${path}`, { method, headers, body: JSON.stringify(body) });
   };
 
@@ -88,7 +96,12 @@ test("a node that was offline refuses a blocked image, also with the registry do
   await pendingIs([]);
   await offline.stop();
 
-  await command("block", "add", "library/app:bad", "--reason", "it leaks");
+  // With only the preheat token, the block stays at the registry, which names the remedy.
+  const remedy = /refuses blocks.*--control-token-file.*--preheat-manages-nodes/;
+  match(await command("block", "add", "library/app:bad", "--reason", "it leaks", "--json"), remedy);
+  await pendingIs([2]);
+  match(await command("block", "pending", "--json"), remedy);
+  await writeFile(controlFile, controlToken);
   await pendingIs([1]);
   equal(await statusAt(online, "manifests/bad"), 451);
   for (const [role, name] of [
@@ -99,7 +112,7 @@ test("a node that was offline refuses a blocked image, also with the registry do
     match(await cacheOf(role, name), new RegExp(good.layer));
   }
 
-  // The preheat token alone lifts nothing.
+  // The control token lifts no other registry's blocks.
   const { lists } = (await (await callJobPort("GET", "/blocks")).json()) as ApiSupernodeBlocks;
   const id = lists[0]?.id;
   const empty = { id, secret: "another", version: 2 ** 47, registry: host, entries: [] };

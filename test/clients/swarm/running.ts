@@ -44,7 +44,10 @@ const namespace = `running-${process.pid}`;
 async function startSite(given: Bench) {
   const at = (name: string): string => join(given.folder, name);
   const [host, jobPort, builtIn] = [await freeAddress(), await freeAddress(), await freeAddress()];
-  const token = { SAMPAN_PREHEAT_TOKEN: "a-token-for-the-running-test" };
+  const token = {
+    SAMPAN_PREHEAT_TOKEN: "a-token-for-the-running-test",
+    SAMPAN_CONTROL_TOKEN: "another-token-for-the-running-test",
+  };
   const supernode = await startSupernode(at("supernode"), {
     ...token,
     SAMPAN_PREHEAT_LISTEN: jobPort,

@@ -18,6 +18,15 @@ Returns nothing if there is no registry, or if the user's settings configure tha
 {{- end }}
 {{- end }}
 
+{{/* The Secret with the control token, which only the registry and the supernodes get. */}}
+{{- define "sampan.p2p.controlSecret" -}}
+{{- if include "sampan.p2p.preheatSecret" . }}
+  {{- .Values.p2p.controlSecret | default (include "sampan.name" (list . "control")) }}
+{{- else if .Values.p2p.controlSecret }}
+  {{- fail "p2p.controlSecret has no effect: it needs p2p.enabled, registry.enabled and no preheat settings" }}
+{{- end }}
+{{- end }}
+
 {{/* (list $ POD): the address of a supernode. */}}
 {{- define "sampan.p2p.address" -}}
 {{- $ := first . -}}

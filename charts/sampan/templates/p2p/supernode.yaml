@@ -55,6 +55,7 @@ spec:
             {{- if not $supernode.persistence.enabled }}{{ $_ := set $settings "diskReserve" (.Values.p2p.diskReserve | default "17%") }}{{ end }}
             {{- if $preheatSecret }}
             {{- $settings = merge $settings (dict "preheatListen" ":8003" "preheatTokenFile" "/etc/sampan/preheat-token/token") }}
+            {{- $_ := set $settings "controlTokenFile" "/etc/sampan/control-token/token" }}
             {{- end }}
             {{- include "sampan.p2p.env" (list . "supernode" $settings) | trim | nindent 12 }}
           ports:
@@ -82,6 +83,7 @@ spec:
             - {name: keys, mountPath: /etc/sampan/p2p-keys, readOnly: true}
             {{- if $preheatSecret }}
             - {name: preheat-token, mountPath: /etc/sampan/preheat-token, readOnly: true}
+            - {name: control-token, mountPath: /etc/sampan/control-token, readOnly: true}
             {{- end }}
             {{- include "sampan.outboundMounts" . | nindent 12 }}
             {{- with $p2p.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
@@ -94,6 +96,10 @@ spec:
         - name: preheat-token
           secret:
             secretName: {{ quote $preheatSecret }}
+            defaultMode: 0440
+        - name: control-token
+          secret:
+            secretName: {{ include "sampan.p2p.controlSecret" . | quote }}
             defaultMode: 0440
         {{- end }}
         {{- if not $supernode.persistence.enabled }}

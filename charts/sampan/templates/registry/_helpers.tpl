@@ -112,6 +112,11 @@ preheat-token:
   name: {{ quote . }}
   files: {token: token}
 {{- end }}
+{{- with include "sampan.p2p.controlSecret" . }}
+control-token:
+  name: {{ quote . }}
+  files: {token: token}
+{{- end }}
 {{- with include "sampan.registry.reporterSecret" . }}
 reporter-token:
   name: {{ quote . }}
@@ -207,6 +212,7 @@ s3SecretKeyFile: /etc/sampan/s3/secret-key
 {{- end }}
 {{- if hasKey $secrets "preheat-token" }}
 preheatTokenFile: /etc/sampan/preheat-token/token
+controlTokenFile: /etc/sampan/control-token/token
 supernodeUrls:
   {{- range include "sampan.p2p.supernodes" . | splitList "," }}
   - http://{{ trimSuffix ":8002" . }}:8003

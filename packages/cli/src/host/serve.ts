@@ -105,6 +105,7 @@ const supernodeSettings = {
   clusterKeys: settings.clusterKeys,
   preheatListen: settings.preheatListen,
   preheatTokenFile: settings.preheatTokenFile,
+  controlTokenFile: settings.controlTokenFile,
   preheatManagesKeys: settings.preheatManagesKeys,
   preheatManagesNodes: settings.preheatManagesNodes,
   tlsCertificate: { ...settings.tlsCertificate, description: "Certificate of the preheat port." },

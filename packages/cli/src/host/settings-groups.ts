@@ -56,7 +56,7 @@ const groups: readonly (readonly [heading: string, names: readonly (Name | RegEx
   [
     "P2P:",
     [
-      /^(supernode|pieces|preheat)/,
+      /^(supernode|pieces|preheat|controlToken)/,
       /^(upload|download)Limit$/,
       "joinTokenFile",
       "clusterKeys",

@@ -11,6 +11,7 @@ interface CreateSecretsOptions {
   readonly admin?: string;
   readonly p2pKeys?: string;
   readonly preheat?: string;
+  readonly control?: string;
   readonly reporter?: string;
   readonly storeTls?: string;
   readonly storeHost?: readonly string[];
@@ -33,6 +34,7 @@ export function addCreateSecrets(kubernetes: Command, terminal: Terminal): void 
       "the Secret for the token of the supernodes' preheat port",
       parseName,
     )
+    .option("--control <NAME>", "the Secret for the control token", parseName)
     .option("--reporter <NAME>", "the Secret for the reporter's token", parseName)
     .option(
       "--store-tls <NAME>",
@@ -62,10 +64,11 @@ function addLabel(text: string, earlier: object = {}): object {
 }
 
 async function createSecrets(terminal: Terminal, options: CreateSecretsOptions): Promise<void> {
-  const { admin, p2pKeys, preheat, reporter, storeTls, storeHost } = options;
-  const names = [admin, p2pKeys, preheat, reporter, storeTls].filter((name) => name !== undefined);
+  const { admin, control, p2pKeys, preheat, reporter, storeTls, storeHost } = options;
+  const given = [admin, p2pKeys, preheat, control, reporter, storeTls];
+  const names = given.filter((name) => name !== undefined);
   if (names.length === 0 || new Set(names).size < names.length) {
-    const flags = "--admin, --p2p-keys, --preheat, --reporter or --store-tls";
+    const flags = "--admin, --p2p-keys, --preheat, --control, --reporter or --store-tls";
     throw new CommandFailure(`give ${flags}, each with a Secret of its own`, 2);
   }
   if ((storeTls === undefined) !== (storeHost === undefined)) {
@@ -95,6 +98,7 @@ async function wantedSecrets(env: Env, options: CreateSecretsOptions): Promise<W
     },
     { name: options.p2pKeys, type: "Opaque", draw: () => drawClusterKeys(env) },
     { name: options.preheat, type: "Opaque", draw: drawToken },
+    { name: options.control, type: "Opaque", draw: drawToken },
     { name: options.reporter, type: "Opaque", draw: drawToken },
     {
       name: storeTls,

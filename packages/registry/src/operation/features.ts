@@ -54,6 +54,7 @@ export function createOperationFeatures(
 ): Feature[] {
   const { store, runner } = deps;
   const sources = deps.features.flatMap((feature) => feature.repairSources ?? []);
+  const { sync, ...swarmBlocks } = createSwarmBlocksFeature(env, deps);
   const own = [
     createSystemFeature(env, deps),
     createStorageFeature(env, deps, options),
@@ -62,8 +63,8 @@ export function createOperationFeatures(
     createInfrastructureFeature(env, deps.infrastructure),
     createSwarmActionsFeature(env, deps),
     createRunningAgentsFeature(env, deps),
-    { routes: withDeps(deps, blockRoutes) },
-    createSwarmBlocksFeature(env, deps),
+    { routes: withDeps({ blobs: deps.blobs, swarmProblems: sync.problems }, blockRoutes) },
+    swarmBlocks,
     createConfigurationFeature(deps),
     createAuditFeature(env, deps),
   ];

@@ -29,9 +29,11 @@ const secretNouns = {
   backupAzureKey: "Azure account key for backups",
   backupAzureSas: "Azure SAS for backups",
   preheatToken: "preheat token",
+  controlToken: "control token",
 } as const;
 
 export type SecretName = keyof typeof secretNouns;
+type TokenName = Extract<SecretName, `${string}Token`>;
 export const secretNames = Object.keys(secretNouns) as readonly SecretName[];
 
 /**
@@ -106,7 +108,7 @@ export async function followSecrets(
 export async function followToken(
   env: Env,
   config: Config,
-  name: "preheatToken" | "reporterToken",
+  name: TokenName,
 ): Promise<Result<() => Promise<string>, string>> {
   const token = await followSecrets(env, config, { noun: secretNouns[name], names: [name] });
   if (!token.ok) return token;
@@ -115,6 +117,16 @@ export async function followToken(
     assert(typeof value === "string", "the caller has checked that the token is set");
     return value;
   });
+}
+
+/** The value is undefined if the token is not set. */
+export async function followOptionalToken(
+  env: Env,
+  config: Config,
+  name: TokenName,
+): Promise<Result<(() => Promise<string>) | undefined, string>> {
+  const isSet = (config[name] ?? config[`${name}File`]) !== null;
+  return isSet ? await followToken(env, config, name) : ok(undefined);
 }
 
 const s3KeyNames = {

@@ -508,6 +508,17 @@ export const settings = {
     absent: "none",
     description: "File that contains the preheat token. A change takes effect at once.",
   }),
+  controlToken: optional(sharedToken, {
+    absent: "none",
+    description:
+      "Second token, for only the registries and the supernodes. With it, a registry can send blocks " +
+      "to `supernodeUrls` and read the names of running images and containers.",
+    flag: false,
+  }),
+  controlTokenFile: optional(file, {
+    absent: "none",
+    description: "File that contains the control token. A change takes effect at once.",
+  }),
   preheatManagesKeys: setting(toggle, {
     default: "false",
     description:
@@ -517,8 +528,8 @@ export const settings = {
   preheatManagesNodes: setting(toggle, {
     default: "false",
     description:
-      "Let holders of the preheat token create join tokens, evict nodes and lift the blocks of other " +
-      "registries. The portal's buttons need this for a supernode " +
+      "Let holders of the preheat token create join tokens, evict nodes, add and lift blocks, and " +
+      "read the names of containers. The portal's buttons need this for a supernode " +
       "that is not part of the registry's process.",
   }),
   drainTimeout: setting(duration({ min: "0s", max: "1h" }), {

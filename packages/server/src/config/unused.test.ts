@@ -35,6 +35,12 @@ test("registry and supernode settings are reported where that part does not run"
   deepEqual(names(unusedBySupernode(both)), ["gcGrace"]);
 });
 
+test("a supernode uses the tokens and rights of its preheat port", () => {
+  const rights = config({ controlTokenFile: "token", preheatManagesNodes: "true" });
+  deepEqual(names(unusedBySupernode(rights)), ["controlTokenFile", "preheatManagesNodes"]);
+  deepEqual(unusedBySupernode({ ...rights, preheatListen: { host: "::1", port: 1 } }), []);
+});
+
 test("the access log is reported if the log level hides it", () => {
   deepEqual(unusedByRegistry(config({ accessLog: "true" }), true), []);
   const hidden = config({ accessLog: "true", logLevel: "warn" });

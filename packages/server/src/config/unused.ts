@@ -25,6 +25,14 @@ const supernodeNames: readonly SettingName[] = [
   "preheatListen",
 ];
 
+const tokenNames: readonly SettingName[] = [
+  "preheatToken",
+  "preheatTokenFile",
+  "controlToken",
+  "controlTokenFile",
+];
+const rightNames: readonly SettingName[] = ["preheatManagesKeys", "preheatManagesNodes"];
+
 /** Returns a warning for each setting that a registry ignores. */
 export function unusedByRegistry(config: Config, withSupernode: boolean): string[] {
   const unused = finder(settings, config);
@@ -36,15 +44,10 @@ export function unusedByRegistry(config: Config, withSupernode: boolean): string
   return [
     ...unused(hasSupernode ? [] : names, "this process runs no supernode"),
     ...unused(
-      config.preheatListen === null && config.supernodeUrls.length === 0
-        ? ["preheatToken", "preheatTokenFile"]
-        : [],
+      config.preheatListen === null && config.supernodeUrls.length === 0 ? tokenNames : [],
       "preheatListen is off",
     ),
-    ...unused(
-      config.preheatListen === null ? ["preheatManagesKeys", "preheatManagesNodes"] : [],
-      "preheatListen is off",
-    ),
+    ...unused(config.preheatListen === null ? rightNames : [], "preheatListen is off"),
     ...unused(config.adminListen === null ? ["harborMetrics"] : [], "adminListen is off"),
     ...unused(config.store === null ? [] : ["cacheSize"], "the metadata is in a shared store"),
     ...unused(
@@ -85,17 +88,18 @@ export function unusedByRegistry(config: Config, withSupernode: boolean): string
 export function unusedBySupernode(config: Config): string[] {
   const common = ["data", "adminListen", "insecureListen", "logLevel", "logFormat"];
   const used = new Set([...common, ...supernodeNames, "supernodeListen"]);
-  const preheatNames = ["preheatToken", "preheatTokenFile", "tlsCertificate", "tlsKey"];
+  const portNames = [...tokenNames, ...rightNames];
+  const preheatNames = [...portNames, "tlsCertificate", "tlsKey"];
   if (config.preheatListen !== null) for (const name of preheatNames) used.add(name);
   // With the feed off, the setting already describes a process that reads no feed.
   if (config.advisoryFeed === null) used.add("advisoryFeed");
   const names = settingNames.filter((name) => !used.has(name));
   const unused = finder(settings, config);
-  const isToken = (name: string): boolean => name.startsWith("preheatToken");
+  const needsPort = (name: SettingName): boolean => portNames.includes(name);
   return [
-    ...unused(names.filter(isToken), "preheatListen is off"),
+    ...unused(names.filter(needsPort), "preheatListen is off"),
     ...unused(
-      names.filter((name) => !isToken(name)),
+      names.filter((name) => !needsPort(name)),
       "this process runs no registry",
     ),
   ];

@@ -13,14 +13,19 @@ import { failure, type Reply, readJson, wrongMethod } from "./job-reply.ts";
 
 export interface BlockApiDeps {
   readonly blocks: BlockFeed;
+  /** True if the caller may replace its own list. */
+  readonly maySend: boolean;
   /** True if the token may lift the blocks of any registry. */
   readonly mayLift: boolean;
 }
 
 const listBytesMax = 32 * 1024 * 1024;
+const refusal =
+  "it refuses blocks; give it and the registry the same `--control-token-file FILE`, or start it " +
+  "with `--preheat-manages-nodes`";
 
 export async function routeBlocks(
-  { blocks, mayLift }: BlockApiDeps,
+  { blocks, mayLift, maySend }: BlockApiDeps,
   path: string,
   request: IncomingMessage,
 ): Promise<Reply> {
@@ -35,9 +40,10 @@ export async function routeBlocks(
   }
   if (method === "GET") {
     const cursor = new URLSearchParams(url.split("?")[1]).get("cursor") ?? "";
-    return { status: 200, body: describe(blocks, cursor) };
+    return { status: 200, body: { ...describe(blocks, cursor), ...(!maySend && { refusal }) } };
   }
   if (method !== "PUT") return wrongMethod("GET, PUT");
+  if (!maySend) return failure(403, refusal);
   const body = await readJson(request, listBytesMax);
   if (!body.ok) return body.error;
   const { secret, ...list } = isObject(body.value) ? body.value : {};

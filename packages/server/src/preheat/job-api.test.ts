@@ -9,13 +9,16 @@ import { createNodeEnv } from "@sampan/env/node";
 import { freeAddress } from "@sampan/env/testing/ports";
 import type { BlockFeed, Preheater, PreheatRequest, PreheatStatus } from "@sampan/p2p/supernode";
 import { Closers } from "../closers.ts";
-import { readEnvironment, resolveConfig } from "../config/config.ts";
+import { type Config, readEnvironment, resolveConfig } from "../config/config.ts";
 import { createRollOutSource } from "../supernode/roll-out-source.ts";
 import { openJobPorts } from "./job-ports.ts";
 import { readLocalAccess } from "./local-access.ts";
 import type { Members } from "./node-api.ts";
 
 const token = "0123456789abcdef-token";
+const controlToken = "0123456789abcdef-control";
+const runningImage = { digest: "sha256:1", name: "app:1", count: 2, containers: ["shop/web/app"] };
+const report = { node: "n", name: "a", since: "s1", state: "s2", images: [runningImage] };
 const manifestUrl = "https://harbor.example/v2/team/app/manifests/v1";
 const headers = { Authorization: "Bearer pull" };
 const image = {
@@ -38,7 +41,7 @@ function harborJob(changes: object = {}): object {
 async function open(
   context: TestContext,
   tokenFile = `\ufeff${token}\r\n`,
-  preheatManagesKeys = false,
+  settings: Partial<Config> = {},
 ) {
   const env = createNodeEnv({ service: "test", log: { level: "error", format: "pretty" } });
   const dataDirectory = await mkdtemp(join(tmpdir(), "sampan-preheat-"));
@@ -83,15 +86,21 @@ async function open(
     },
   };
   const keys = { rotate: async () => ({ ok: false, error: "the keys are read-only" }) as const };
+  const page = () => ({ reports: [report] });
+  const blocks = {
+    lists: { all: [], find: () => undefined },
+    agentsSince: () => ({ agents: [] }),
+    publish: () => ok(null),
+  };
   await openJobPorts(
     env,
     {
-      config: { ...resolved.value.config, preheatManagesKeys },
+      config: { ...resolved.value.config, ...settings },
       dataDirectory,
       keys,
-      // The tests of `/nodes` and `/blocks` use a real supernode.
-      members: {} as Members,
-      blocks: {} as BlockFeed,
+      // The tests of what `/nodes` and `/blocks` do use a real supernode.
+      members: { supernode: { running: { changes: page, lists: page } } } as unknown as Members,
+      blocks: blocks as unknown as BlockFeed,
       preheater,
       report: () => ({}),
       rollOuts: createRollOutSource(() => null),
@@ -99,10 +108,10 @@ async function open(
     },
     closers,
   );
-  const call = async (method: string, path: string, body?: unknown, bearer = token) => {
+  const call = async (method: string, path: string, body?: unknown, bearer = token, more = {}) => {
     const response = await fetch(`http://${address}${path}`, {
       method,
-      headers: bearer === "" ? {} : { authorization: `Bearer ${bearer}` },
+      headers: bearer === "" ? {} : { authorization: `Bearer ${bearer}`, ...more },
       ...(body === undefined
         ? {}
         : { body: typeof body === "string" ? body : JSON.stringify(body) }),
@@ -228,8 +237,34 @@ test("by default, the preheat token cannot change the CA", async (context) => {
   assert.equal((await call("POST", "/ca/rotate", { revoke: true })).status, 403);
 });
 
+for (const [who, settings, control, isTrusted] of [
+  ["the preheat token alone", {}, "", false],
+  ["a control token that the supernode lacks", {}, controlToken, false],
+  ["a wrong control token", { controlToken }, token, false],
+  ["the control token", { controlToken }, controlToken, true],
+  ["a token that manages nodes", { preheatManagesNodes: true }, "", true],
+] as const) {
+  test(`${who} ${isTrusted ? "can" : "cannot"} send blocks or read names`, async (context) => {
+    const { call } = await open(context, token, settings);
+    const ask = (method: string, path: string, body?: object) =>
+      call(method, path, body, token, control ? { "sampan-control-token": control } : {});
+    const list = { secret: "s", version: 1, registry: "harbor.example", entries: [] };
+    assert.equal((await ask("PUT", "/blocks", list)).status, isTrusted ? 200 : 403);
+    assert.equal("refusal" in (await ask("GET", "/blocks")).body, !isTrusted);
+    const mayLift = "preheatManagesNodes" in settings;
+    assert.equal((await ask("DELETE", "/blocks/1")).status, mayLift ? 404 : 403);
+
+    const images = [{ ...runningImage, name: "", containers: [] }];
+    const unnamed = { ...report, since: "s1-unnamed", state: "s2-unnamed", images };
+    for (const path of ["/running/changes", "/running/lists"]) {
+      const { body } = await ask("POST", path, { cursor: "", nodes: ["n"] });
+      assert.deepEqual(body.reports, [isTrusted ? report : unnamed]);
+    }
+  });
+}
+
 test("a rotation of the CA needs the token and an explicit choice", async (context) => {
-  const { call } = await open(context, token, true);
+  const { call } = await open(context, token, { preheatManagesKeys: true });
   assert.equal((await call("POST", "/ca/rotate", { revoke: true }, "")).status, 401);
   assert.equal((await call("GET", "/ca/rotate")).status, 405);
   assert.equal((await call("POST", "/ca/rotate", { revoke: "no" })).status, 422);

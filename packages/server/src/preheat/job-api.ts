@@ -13,6 +13,7 @@ import type { History } from "@sampan/env/history";
 import type { ClusterSync } from "@sampan/p2p/identity";
 import type { BlockFeed, Preheater } from "@sampan/p2p/supernode";
 import type { RollOutSource } from "@sampan/registry";
+import { controlTokenHeader } from "@sampan/registry/schema";
 import { answerHistory } from "../history/history-endpoint.ts";
 import { formatKeyStatus } from "../supernode/key-status.ts";
 import { answerRollOutRequest } from "../supernode/roll-out-requests.ts";
@@ -26,6 +27,8 @@ import { routeRunning } from "./running-api.ts";
 export interface JobApiDeps {
   readonly preheater: Preheater;
   readonly token: string;
+  /** A request that also has this one may send blocks and read the names of containers. */
+  readonly controlToken: string | undefined;
   readonly nodes: NodeApiDeps;
   readonly blocks: BlockFeed;
   /** Null if the token gives no right to change the keys. */
@@ -60,14 +63,15 @@ export async function serveJobApi(
 }
 
 async function route(
-  { blocks, history, keys, nodes, preheater, rollOuts, token, report }: JobApiDeps,
+  { blocks, controlToken, history, keys, nodes, preheater, rollOuts, token, report }: JobApiDeps,
   request: IncomingMessage,
 ): Promise<Reply> {
   const { authorization } = request.headers;
   const path = (request.url ?? "").split("?", 1)[0] ?? "";
   // A probe needs no token. A wrong one is rejected, so that Harbor's connection test reports it.
   const isProbe = healthPaths.includes(path) && authorization === undefined;
-  if (!isProbe && !hasToken(authorization, token)) {
+  const [, bearer = ""] = /^Bearer +(.+)$/i.exec(authorization ?? "") ?? [];
+  if (!isProbe && !isToken(bearer, token)) {
     const message = "the preheat token is missing or wrong; send it as a Bearer token";
     return { ...failure(401, message), headers: { "www-authenticate": "Bearer" } };
   }
@@ -80,12 +84,20 @@ async function route(
     if (request.method !== "GET") return wrongMethod("GET");
     return answerRollOutRequest(rollOuts, request.url ?? "");
   }
-  if (path.startsWith("/running/"))
-    return await routeRunning(nodes.supernode.running, path, request);
+  // Harbor and build jobs hold the preheat token too.
+  const control = String(request.headers[controlTokenHeader] ?? "");
+  const isTrusted =
+    nodes.isAllowed || (controlToken !== undefined && isToken(control, controlToken));
+  if (path.startsWith("/running/")) {
+    const feed = nodes.supernode.running;
+    return await routeRunning({ feed, withNames: isTrusted }, path, request);
+  }
   if (path === "/ca/rotate") return await rotateCa(keys, request);
   if (/^\/nodes(\/|$)/.test(path)) return await routeNodes(nodes, path, request);
-  if (/^\/blocks(\/|$)/.test(path))
-    return await routeBlocks({ blocks, mayLift: nodes.isAllowed }, path, request);
+  if (/^\/blocks(\/|$)/.test(path)) {
+    const rights = { maySend: isTrusted, mayLift: nodes.isAllowed };
+    return await routeBlocks({ blocks, ...rights }, path, request);
+  }
   const [, base, id] = /^\/(oapi\/v1\/jobs|preheats)(?:\/(\d{1,15}))?\/?$/.exec(path) ?? [];
   if (base === undefined) return failure(404, "not found; jobs are at /oapi/v1/jobs");
   const { format, parse } = base === "preheats" ? legacy : current;
@@ -132,8 +144,7 @@ async function rotateCa(keys: JobApiDeps["keys"], request: IncomingMessage): Pro
     : failure(409, started.error);
 }
 
-function hasToken(authorization: string | undefined, token: string): boolean {
-  const [, given = ""] = /^Bearer +(.+)$/i.exec(authorization ?? "") ?? [];
+function isToken(given: string, token: string): boolean {
   const hash = (text: string) => createHash("sha256").update(text).digest();
   return timingSafeEqual(hash(given), hash(token));
 }

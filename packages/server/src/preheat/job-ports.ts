@@ -10,7 +10,7 @@ import type { BlockFeed, Preheater } from "@sampan/p2p/supernode";
 import type { RollOutSource } from "@sampan/registry";
 import type { Closers } from "../closers.ts";
 import { type Config, formatAddress, isLoopback, localUrl, schemeOf } from "../config/config.ts";
-import { followToken } from "../config/secret-file.ts";
+import { followOptionalToken, followToken } from "../config/secret-file.ts";
 import { createCertificateReload } from "../http/certificate-reload.ts";
 import { readKeyPair } from "../http/key-pair.ts";
 import { type ListenOptions, listen } from "../http/listener.ts";
@@ -46,11 +46,15 @@ export async function openJobPorts(
   const { config, dataDirectory, preheater, report } = deps;
   // Harbor and build jobs hold the preheat token too, and a revocation locks nodes out.
   const keys = config.preheatManagesKeys ? deps.keys : null;
-  const handlerFor = (readToken: () => Promise<string>, managesNodes: boolean): RequestListener => {
+  const handlerFor = (
+    readToken: () => Promise<string>,
+    managesNodes: boolean,
+    readControlToken?: () => Promise<string>,
+  ): RequestListener => {
     const nodes = { ...deps.members, dataDirectory, isAllowed: managesNodes };
     return (request, response) => {
-      Promise.all([import("./job-api.ts"), readToken()])
-        .then(([{ serveJobApi }, token]) =>
+      Promise.all([import("./job-api.ts"), readToken(), readControlToken?.()])
+        .then(([{ serveJobApi }, token, controlToken]) =>
           serveJobApi(
             {
               blocks: deps.blocks,
@@ -60,6 +64,7 @@ export async function openJobPorts(
               preheater,
               rollOuts: deps.rollOuts,
               token,
+              controlToken,
               report,
             },
             request,
@@ -103,7 +108,9 @@ export async function openJobPorts(
   if (config.preheatListen === null) return local;
   const token = await followToken(env, config, "preheatToken");
   if (!token.ok) throw new IoError("config", token.error);
-  const handler = handlerFor(token.value, config.preheatManagesNodes);
+  const control = await followOptionalToken(env, config, "controlToken");
+  if (!control.ok) throw new IoError("config", control.error);
+  const handler = handlerFor(token.value, config.preheatManagesNodes, control.value);
   const server = await createPublicServer(env, { config, handler }, closers);
   const bound = await open(server, { address: config.preheatListen, flag });
   env.log.info("the preheat port is open", { preheat: localUrl(bound, schemeOf(config)) });

@@ -5,7 +5,7 @@ import { ok } from "@sampan/env";
 import type { NodeEnv } from "@sampan/env/node";
 import { createSwarmKeys, type RequestOutcomes } from "@sampan/registry";
 import type { Address, Config } from "../config/config.ts";
-import { followToken } from "../config/secret-file.ts";
+import { followOptionalToken, followToken } from "../config/secret-file.ts";
 import { createRegistryHistory } from "../history/registry-history.ts";
 import { createKvSource } from "../storage/kv-source.ts";
 import type { Records } from "../storage/records.ts";
@@ -32,9 +32,10 @@ export async function linkInfrastructure(
   const urls = config.supernodeUrls;
   const token = urls.length === 0 ? ok(null) : await followToken(env, config, "preheatToken");
   if (!token.ok) return token;
-  const remote = token.value && { urls, readToken: token.value };
-  const hasReporter = (config.reporterToken ?? config.reporterTokenFile) !== null;
-  const reporter = hasReporter ? await followToken(env, config, "reporterToken") : ok(undefined);
+  const control = await followOptionalToken(env, config, "controlToken");
+  if (!control.ok) return control;
+  const remote = token.value && { urls, readToken: token.value, readControlToken: control.value };
+  const reporter = await followOptionalToken(env, config, "reporterToken");
   if (!reporter.ok) return reporter;
 
   const history = createRegistryHistory(env, {

@@ -118,7 +118,7 @@ async function raceJobs(namespace: Namespace): Promise<void> {
   await apply(namespace, hooks, []);
   const job = hooks.find(({ kind }) => kind === "Job") ?? assert.fail("there is no Job");
   const logs = await Promise.all([1, 2, 3].map(() => namespace.runPod(job)));
-  assert.equal(logs.join("").match(/^created/gm)?.length, 4, logs.join(""));
+  assert.equal(logs.join("").match(/^created/gm)?.length, 5, logs.join(""));
   const as = `--as=system:serviceaccount:${namespace.name}:sampan-secrets`;
   for (const args of [
     ["get", "secret", "other"],
@@ -152,18 +152,22 @@ async function sync(namespace: Namespace, from: string, flags: readonly string[]
   await namespace.kubectl("delete", "jobs", "--all");
 }
 
-/** Asserts after each step that the four Secrets are the same objects, with the same data. */
+/** Asserts after each step that all earlier Secrets are the same objects, with the same data. */
 async function expectKept(
   namespace: Namespace,
   steps: readonly (() => Promise<unknown>)[],
 ): Promise<void> {
   const output = '--output=jsonpath={range .items[*]}{.metadata.uid} {.data}{"\\n"}{end}';
-  const read = () => namespace.kubectl("get", "secrets", selector, output);
-  const before = await read();
-  assert.equal(before.match(/^\S+ \{".+\}$/gm)?.length, 4);
+  const read = async () =>
+    new Set((await namespace.kubectl("get", "secrets", selector, output)).match(/^\S+ \{".+\}$/gm));
+  let before = await read();
   for (const [index, step] of steps.entries()) {
     await step();
-    assert.equal(await read(), before, `step ${index + 1} changed a Secret`);
+    // An upgrade from 0.6.0 adds the control token to its four Secrets.
+    const after = await read();
+    assert.ok(before.size >= 4 && after.isSupersetOf(before), `step ${index + 1} changed a Secret`);
+    assert.equal(after.size, 5);
+    before = after;
   }
 }
 

@@ -42,6 +42,7 @@ export async function startDemoSwarm(
   const preheatListen = await freeAddress();
   const shared = {
     SAMPAN_PREHEAT_TOKEN: randomUUID(),
+    SAMPAN_CONTROL_TOKEN: randomUUID(),
     SAMPAN_SOURCES: host,
     SAMPAN_PLAIN_HTTP: host,
     SAMPAN_SUPERNODE_CACHE: "256MiB",

@@ -11,6 +11,9 @@ const listVersion = {
   properties: { id: text, version: count },
 } as const;
 
+/** It is sent beside the preheat token, so a supernode that lacks this token still serves the rest. */
+export const controlTokenHeader = "sampan-control-token";
+
 /** A supernode's response to `GET /blocks` on its job port. */
 export const supernodeBlocksSchema = {
   type: "object",
@@ -36,6 +39,8 @@ export const supernodeBlocksSchema = {
     }),
     cursor: text,
     has_more: { type: "boolean" },
+    /** Present if the caller may not send blocks. It names the remedy. */
+    refusal: text,
   },
 } as const;
 export type ApiSupernodeBlocks = XStatic<typeof supernodeBlocksSchema>;

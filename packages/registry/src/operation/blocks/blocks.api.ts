@@ -43,6 +43,8 @@ import { saveBlocks } from "../../recovery/index.ts";
 
 export interface BlockDeps {
   readonly blobs: BlobStore;
+  /** Returns a line for each supernode that blocks may not reach. */
+  readonly swarmProblems: () => readonly string[];
 }
 
 const path = "/api/v2.0/system/blocks";
@@ -70,7 +72,7 @@ export const blockRoutes = [
       );
       if (!added.ok) return refusalOf(added.error);
       const more = await Promise.all([save(context, deps), warnOfOlderRegistries(context)]);
-      const warnings = [...target.value.warnings, ...more.flat()];
+      const warnings = [...target.value.warnings, ...more.flat(), ...deps.swarmProblems()];
       return reply(201, { ...apiBlock(added.value), warnings });
     },
   }),

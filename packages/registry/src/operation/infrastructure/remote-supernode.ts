@@ -4,7 +4,11 @@ import { Readable } from "node:stream";
 import { type Env, err, errorMessage, IoError, ok, type Result } from "@sampan/env";
 import { tryParseJson } from "@sampan/env/parse";
 import { createHttpClient } from "@sampan/oci/remote";
-import { type ApiSupernodeReport, supernodeReportSchema } from "../../base/index.ts";
+import {
+  type ApiSupernodeReport,
+  controlTokenHeader,
+  supernodeReportSchema,
+} from "../../base/index.ts";
 import type { Reading } from "./p2p-network.core.ts";
 
 const stallMs = 4_000;
@@ -77,12 +81,13 @@ export async function rotateRemoteCa(
 interface Call {
   readonly method?: "GET" | "POST" | "PUT" | "DELETE";
   readonly body?: object | undefined;
+  readonly controlToken?: string | undefined;
   readonly timeoutMs?: number;
 }
 
 /** A request other than GET may wait for the disk or for other supernodes. Throws an IoError. */
 export async function send(env: Env, url: URL, token: string, call: Call = {}) {
-  const { method = "GET", body, timeoutMs = requestMsMax } = call;
+  const { method = "GET", body, controlToken, timeoutMs = requestMsMax } = call;
   const isRead = method === "GET";
   const http = createHttpClient(env, { stallMs: isRead ? stallMs : timeoutMs, connectionsMax: 1 });
   const late = new AbortController();
@@ -93,7 +98,10 @@ export async function send(env: Env, url: URL, token: string, call: Call = {}) {
     const response = await http.send({
       method,
       url,
-      headers: { authorization: `Bearer ${token}` },
+      headers: {
+        authorization: `Bearer ${token}`,
+        ...(controlToken && { [controlTokenHeader]: controlToken }),
+      },
       ...(body && { body: jsonBody(body) }),
       repeatable: isRead,
       signal: late.signal,

@@ -27,6 +27,7 @@ export interface RemoteSupernodes {
   /** The origins of their preheat ports. */
   readonly urls: readonly string[];
   readToken(): Promise<string>;
+  readonly readControlToken?: (() => Promise<string>) | undefined;
 }
 
 export interface KvReport {

@@ -55,13 +55,19 @@ const changeMsMax = 10_000;
 
 export function createSupernodes(env: Env, { remote, builtIn }: JobPorts): Supernodes {
   const callerOf =
-    (url: string, readToken: () => Promise<string>): JobPort["call"] =>
+    (url: string, tokens: Omit<RemoteSupernodes, "urls">): JobPort["call"] =>
     async (method, path, body) => {
       try {
         const { send } = await import("../infrastructure/remote-supernode.ts");
         const timeoutMs = method === "GET" ? readMsMax : changeMsMax;
-        const request = { method, body, timeoutMs };
-        const { status, text } = await send(env, new URL(path, url), await readToken(), request);
+        const request = {
+          method,
+          body,
+          timeoutMs,
+          controlToken: await tokens.readControlToken?.(),
+        };
+        const token = await tokens.readToken();
+        const { status, text } = await send(env, new URL(path, url), token, request);
         const json = tryParseJsonObject(text);
         if (status === 200 && json) return ok(json);
         const message = json?.["message"] ?? `unexpected response (HTTP ${status})`;
@@ -75,12 +81,12 @@ export function createSupernodes(env: Env, { remote, builtIn }: JobPorts): Super
     const own = builtIn();
     const others = remote?.urls.map((url) => {
       const id = hash("sha256", url, "hex").slice(0, 8);
-      return { id, name: url, call: callerOf(url, remote.readToken) };
+      return { id, name: url, call: callerOf(url, remote) };
     });
     const first = own && {
       id: "own",
       name: "built-in",
-      call: callerOf(own.url, async () => own.token),
+      call: callerOf(own.url, { readToken: async () => own.token }),
     };
     return [...(first ? [first] : []), ...(others ?? [])];
   };

@@ -8,16 +8,21 @@ import { dailySweep, loop } from "../../base/index.ts";
 import { createSupernodes, type JobPorts } from "../swarm-actions/supernodes.ts";
 import { forgetOfflineAgents } from "./agents.store.ts";
 import { pendingBlockRoutes } from "./pending.api.ts";
-import { createBlockSync } from "./sync.job.ts";
+import { type BlockSync, createBlockSync } from "./sync.job.ts";
 
 interface SwarmBlocksDeps {
   readonly store: Store;
   readonly jobPorts?: JobPorts | undefined;
 }
 
-export function createSwarmBlocksFeature(env: Env, { store, jobPorts }: SwarmBlocksDeps): Feature {
-  if (jobPorts === undefined)
-    return { routes: withDeps({ sync: { problems: () => [] } }, pendingBlockRoutes) };
+export function createSwarmBlocksFeature(
+  env: Env,
+  { store, jobPorts }: SwarmBlocksDeps,
+): Feature & { readonly sync: Pick<BlockSync, "problems"> } {
+  if (jobPorts === undefined) {
+    const sync = { problems: () => [] };
+    return { sync, routes: withDeps({ sync }, pendingBlockRoutes) };
+  }
   const supernodes = createSupernodes(env, jobPorts);
   const sync = createBlockSync(env, { store, supernodes, registryName: jobPorts.registryName });
   const sweep = loop({
@@ -26,5 +31,5 @@ export function createSwarmBlocksFeature(env: Env, { store, jobPorts }: SwarmBlo
     ...dailySweep,
     run: () => forgetOfflineAgents(env.clock, store),
   });
-  return { routes: withDeps({ sync }, pendingBlockRoutes), loops: [sync.loop, sweep] };
+  return { sync, routes: withDeps({ sync }, pendingBlockRoutes), loops: [sync.loop, sweep] };
 }

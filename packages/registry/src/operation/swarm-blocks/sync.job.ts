@@ -43,19 +43,20 @@ export function createBlockSync(env: Env, deps: BlockSyncDeps): BlockSync {
   let published: { readonly stamp: string; readonly lists: readonly Revised[] } | null = null;
   let ahead: ListVersion[] = [];
 
-  /** Returns the supernode's lists. */
-  const readAgents = async (port: JobPort): Promise<readonly ListVersion[]> => {
+  /** Returns the last page. */
+  const readAgents = async (port: JobPort): Promise<ApiSupernodeBlocks> => {
     const now = env.clock.monotonic();
     const last = cursors.get(port.id);
     const from = last && now < last.untilMs ? last : { cursor: "", untilMs: now + rereadMs };
     const page = await readPage(port, from.cursor);
     await recordAgents(env.clock, store, page.agents);
     cursors.set(port.id, { ...from, cursor: page.cursor });
-    return page.has_more ? await readAgents(port) : page.lists;
+    return page.has_more ? await readAgents(port) : page;
   };
 
   const sync = async (port: JobPort, lists: readonly Revised[]): Promise<void> => {
-    const theirs = await readAgents(port);
+    const { lists: theirs, refusal } = await readAgents(port);
+    if (refusal !== undefined) throw new IoError("refused", refusal);
     for (const { entries, publication } of lists) {
       if (entries === null) continue;
       const { secret, version } = publication;
