@@ -170,7 +170,7 @@ async function write(
       after.set(digest, {
         nodes: total.nodes + Number(row !== null) - Number(old !== null),
         containers: total.containers + (row?.count ?? 0) - (old?.count ?? 0),
-        name: row?.name ?? total.name,
+        name: row?.name || total.name,
       });
     }
     const { name, state } = report;
