@@ -16,6 +16,8 @@ export interface Workload {
 }
 
 const joinsAtOnce = 32;
+/** One core cannot list all nodes every 3 s. Each still confirms once a minute, like a real one. */
+const listingMs = 57_000;
 const [address = "", token = "", directory = "", count = ""] = process.argv.slice(2);
 const env = createNodeEnv({ service: "bench", log: { level: "error", format: "json" } });
 const { signal } = new AbortController();
@@ -36,6 +38,8 @@ await forEachConcurrently(numbers, joinsAtOnce, async (number) => {
     return { digest, image: `registry.example.com/library/app-${image}:1`, name: `${pod}/app` };
   });
   const listing = { containers, stored: containers.map(({ digest }) => digest) };
-  void new RunningReporter(env, { list: async () => listing, links: () => [link] }).run(signal);
+  let listings = 0;
+  const list = () => env.clock.sleep(listings++ === 0 ? 0 : listingMs).then(() => listing);
+  void new RunningReporter(env, { list, links: () => [link] }).run(signal);
 });
 process.send?.("linked");
