@@ -12,8 +12,8 @@ const list = verb({
   name: "list",
   description: "List the overrides.",
   quiet: "the names",
-  notes: `The origin "upgrade" marks an override that an upgrade added, to keep a name local.
-Review it, and then confirm it with "add" or remove it.`,
+  notes: `The origin "upgrade" marks an override that an upgrade added, to keep a name
+local. Review it, and then confirm it with "add" or remove it.`,
   examples: ["sampan project override list"],
   run: (call) =>
     printList(call, "GET /overrides", {

@@ -47,8 +47,9 @@ const list = verb<{ project?: string; status?: Status }>({
   ],
   quiet: "REPOSITORY@DIGEST, or the digest of an unknown image,",
   notes:
-    "An image is unknown if no repository has it, so nothing is known of its vulnerabilities.\n" +
-    "The names of nodes, and the images of other registries, need the permission running:list.",
+    "An image is unknown if no repository has it, so nothing is known of its\n" +
+    "vulnerabilities. The names of nodes, and the images of other registries, need\n" +
+    "the permission running:list.",
   examples: ["sampan running list", "sampan running list --status unknown"],
   async run(call) {
     const { project, status } = call.options;
