@@ -1,8 +1,7 @@
 // The system clock. This is the only file that uses Node's timers.
 
-import { readFileSync } from "node:fs";
 import { performance } from "node:perf_hooks";
-import type { Clock, ThreadTimes, Timer } from "../env.ts";
+import type { Clock, Timer } from "../env.ts";
 import { assert } from "../errors.ts";
 import { sleepOn } from "../sleep.ts";
 
@@ -16,22 +15,11 @@ export function createNodeClock(): Clock {
     timer,
     sleep: (ms, signal) => sleepOn(timer, ms, signal),
     afterIo: setImmediate,
-    threadTimes,
   };
 }
 
 function monotonic(): number {
   return performance.now();
-}
-
-function threadTimes(): ThreadTimes | null {
-  try {
-    const [ranNs, waitedNs] = readFileSync("/proc/thread-self/schedstat", "latin1").split(" ");
-    return { ranMs: Number(ranNs) / 1e6, waitedMs: Number(waitedNs) / 1e6 };
-  } catch {
-    // Only Linux has the file.
-    return null;
-  }
 }
 
 function timer(ms: number, fire: () => void): Timer {

@@ -6,6 +6,7 @@ import { createNodeClock } from "./clock.ts";
 import { createNodeLog, type NodeLogOptions } from "./log.ts";
 import { createNodeMetrics, type ProcessMetricsOptions } from "./metrics.ts";
 import { createNodeRandom } from "./random.ts";
+import { threadTimes } from "./thread-times.ts";
 
 export type { LogFormat, LogLevel, LogStream, NodeLogOptions } from "./log.ts";
 /** For worker threads, which need no log and no metrics. */
@@ -35,7 +36,7 @@ export function createNodeEnv(options: NodeEnvOptions): NodeEnv {
   const { log, flush, recentWarnings } = createNodeLog(options.service, options.log);
   const metrics = createNodeMetrics(options.processMetrics ?? null);
   return {
-    clock: createNodeClock(),
+    clock: { ...createNodeClock(), threadTimes },
     random: createNodeRandom(),
     log,
     metrics: metrics.metrics,
@@ -55,7 +56,7 @@ export function createLazyNodeEnv(options: NodeEnvOptions): NodeEnv {
     return env;
   };
   return {
-    clock: createNodeClock(),
+    clock: { ...createNodeClock(), threadTimes },
     random: createNodeRandom(),
     get log() {
       return load().log;

@@ -108,17 +108,20 @@ async function open(
     },
     closers,
   );
-  const call = async (method: string, path: string, body?: unknown, bearer = token, more = {}) => {
-    const response = await fetch(`http://${address}${path}`, {
-      method,
-      headers: bearer === "" ? {} : { authorization: `Bearer ${bearer}`, ...more },
-      ...(body === undefined
-        ? {}
-        : { body: typeof body === "string" ? body : JSON.stringify(body) }),
-    });
-    return { status: response.status, body: JSON.parse(await response.text()) };
-  };
-  return { call, closers, dataDirectory, job, requests };
+  const callWith =
+    (more: object) =>
+    async (method: string, path: string, body?: unknown, bearer = token) => {
+      const response = await fetch(`http://${address}${path}`, {
+        method,
+        headers: bearer === "" ? {} : { authorization: `Bearer ${bearer}`, ...more },
+        ...(body === undefined
+          ? {}
+          : { body: typeof body === "string" ? body : JSON.stringify(body) }),
+      });
+      return { status: response.status, body: JSON.parse(await response.text()) };
+    };
+  const call = callWith({});
+  return { call, callWith, closers, dataDirectory, job, requests };
 }
 
 test("the job API accepts Harbor's requests and returns the fields that it reads", async (context) => {
@@ -245,9 +248,9 @@ for (const [who, settings, control, isTrusted] of [
   ["a token that manages nodes", { preheatManagesNodes: true }, "", true],
 ] as const) {
   test(`${who} ${isTrusted ? "can" : "cannot"} send blocks or read names`, async (context) => {
-    const { call } = await open(context, token, settings);
+    const { callWith } = await open(context, token, settings);
     const ask = (method: string, path: string, body?: object) =>
-      call(method, path, body, token, control ? { "sampan-control-token": control } : {});
+      callWith(control ? { "sampan-control-token": control } : {})(method, path, body);
     const list = { secret: "s", version: 1, registry: "harbor.example", entries: [] };
     assert.equal((await ask("PUT", "/blocks", list)).status, isTrusted ? 200 : 403);
     assert.equal("refusal" in (await ask("GET", "/blocks")).body, !isTrusted);

@@ -54,9 +54,7 @@ export async function findProtections(
   const [isUnknown, hasAny] = await Promise.all([isCatchingUp(reader), protectsAnything(reader)]);
   const otherwise: Protection | null = isUnknown ? { type: "unknown" } : null;
   if (!hasAny) return manifests.map(() => otherwise);
-  return Promise.all(
-    manifests.map(async (each) => (await findUse(reader, each, by)) ?? otherwise),
-  );
+  return Promise.all(manifests.map(async (each) => (await findUse(reader, each, by)) ?? otherwise));
 }
 
 export async function findProtection(

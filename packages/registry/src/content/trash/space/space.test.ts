@@ -301,19 +301,22 @@ check("the period of a restored entry counts from the restore", async (world) =>
   assert.equal(await world.expire(), 1);
 });
 
-check("an entry with a running or just stopped image neither expires nor makes room", async (world) => {
-  for (const name of "abcdefghijkl") await world.discard(`library/${name}`);
-  await world.discard("library/same", testImage("library/a"));
-  await runOn(world, "n", [testImage("library/a")]);
-  await assert.rejects(world.upload(38), { code: "disk-full" });
-  await world.env.clock.sleep(60_000);
-  await world.expire();
-  assert.deepEqual(await world.listed(), ["a", "same"]);
-  await runOn(world, "n", []);
-  assert.equal(await world.expire(), 0);
-  await outwaitStopped(world);
-  assert.equal(await world.expire(), 2);
-});
+check(
+  "an entry with a running or just stopped image neither expires nor makes room",
+  async (world) => {
+    for (const name of "abcdefghijkl") await world.discard(`library/${name}`);
+    await world.discard("library/same", testImage("library/a"));
+    await runOn(world, "n", [testImage("library/a")]);
+    await assert.rejects(world.upload(38), { code: "disk-full" });
+    await world.env.clock.sleep(60_000);
+    await world.expire();
+    assert.deepEqual(await world.listed(), ["a", "same"]);
+    await runOn(world, "n", []);
+    assert.equal(await world.expire(), 0);
+    await outwaitStopped(world);
+    assert.equal(await world.expire(), 2);
+  },
+);
 
 check("an unreadable entry blocks neither eviction nor expiry", async (world) => {
   for (const name of "abcdefghijklmnopqrs") await world.discard(`brief/${name}`);
