@@ -113,7 +113,7 @@ The name undo restores signed images that a retention rule deleted, and pulls th
 The name recovery rebuilds deleted metadata, on disk and on MinIO; --short omits it.
 The name upgrade replaces the P2P nodes of 0.6.0 one at a time, and refuses 0.5.0; it needs git history.
 The name lazy pulls with podman 5, and with the stargz-snapshotter in the folder STARGZ_BIN.
-The name portal drives Chromium through the web portal.
+The name portal drives Chromium through the web portal; PORTAL_CHECKS=REGEXP selects checks by name.
 The name replication copies between two Sampans and the CNCF distribution registry, and pulls
 through a proxy cache project.
 The name logins signs in through OpenLDAP and an OIDC provider, in Chromium and with podman.

@@ -67,9 +67,10 @@ async function prepare({ folder, atEnd, isShortRun = false }: Bench): Promise<re
     // It blocks an image, which earlier flows pull.
     runningFlow,
   ];
+  const wanted = new RegExp(process.env["PORTAL_CHECKS"] ?? "");
   return [
     ...checks.map((check) => inNewTab({ ...demo, browser }, check)),
     rollOutFlow(browser, folder),
     storeFlow(browser, folder, isShortRun),
-  ];
+  ].filter(({ name }) => wanted.test(name));
 }
