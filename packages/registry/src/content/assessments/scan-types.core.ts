@@ -35,6 +35,8 @@ export interface ScanResult {
   readonly feedRevision: number | null;
   /** When the summary was computed, in ms since the epoch. */
   readonly generatedMs: number;
+  /** Equal for images with the same packages. Absent for an external scanner, and up to release 0.6.0. */
+  readonly inventoryHash?: string;
 }
 
 /** The scan state of an image, or of an index as the aggregate of its images. */

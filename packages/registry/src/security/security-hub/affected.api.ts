@@ -4,6 +4,7 @@ import type { XStatic } from "typebox/schema";
 import { type ApiRequest, type Context, type ListReply, read, route } from "../../access/index.ts";
 import { type ApiVulnerabilityItem, arrayOf, vulnerabilityItemSchema } from "../../base/index.ts";
 import type { ManifestOf } from "../../content/index.ts";
+import { findingFilter } from "./excerpts.ts";
 import {
   nextPageHeaders,
   pagedSearchParameters,
@@ -45,6 +46,7 @@ async function affected(
   if (!projects.ok) return projects.error;
   const id = query.cve_id.trim().toLowerCase();
   const isId = (name: string) => name.toLowerCase() === id;
+  const select = findingFilter((finding) => isId(finding.id) || finding.aliases.some(isId));
 
   return limit.run(async (signal) => {
     const source = await sourceFor(all, query, signal);
@@ -64,10 +66,8 @@ async function affected(
         if (!project.repositories.has(image.repository)) continue;
         const findings =
           image.scan.result.summary.total === 0 ? [] : await findingsOf(source, image);
-        for (const finding of findings) {
-          if (!isId(finding.id) && !finding.aliases.some(isId)) continue;
+        for (const finding of select(findings).flat())
           matches.push({ image, projectId: project.id, finding });
-        }
         const isFull = matches.length >= query.page_size;
         if (isFull || clock.monotonic() >= deadlineMs) return respond(image);
       }

@@ -10,7 +10,7 @@ export interface ExportFilter {
   /** Null if tags do not matter. */
   readonly hasTag: ((tag: string) => boolean) | null;
   /** A pattern may also match an alias of the finding. */
-  hasFinding(finding: ReportedFinding): boolean;
+  hasFinding(finding: Pick<ReportedFinding, "id" | "aliases">): boolean;
 }
 
 const fields = ["repositories", "tags", "cveIds"] as const;

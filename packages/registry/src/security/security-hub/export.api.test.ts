@@ -11,6 +11,7 @@ import { scanExportDataType } from "../../base/schema/index.ts";
 import { createScanning } from "../scanning/feature.ts";
 import { createExportJob, deleteExpiredExports } from "./export.job.ts";
 import { exportLifetimeMs } from "./export-files.store.ts";
+import { createScanSource } from "./scanned-images.ts";
 import { finding, pushScanned } from "./testing/scanned.ts";
 
 const base = "/api/v2.0/export/cve";
@@ -128,7 +129,7 @@ check("a large export is served complete, and one above the limit leaves nothing
   assert.equal(await countKeys(store, 2), 3);
 
   const { reports } = createScanning(env, api, { version: "1" });
-  const job = createExportJob({ store, reports }, 2 * 2 ** 20);
+  const job = createExportJob(createScanSource(env.clock, { store, reports }), 2 * 2 ** 20);
   const all = { labels: [], repositories: "", tags: "", cveIds: "" };
   const parameters = { ...all, owner: "test", projectId: await teamId(api) };
   const context = { env, log: new JobLog(env.clock, 0), execution: 1, report: () => undefined };

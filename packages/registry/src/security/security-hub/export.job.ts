@@ -1,6 +1,7 @@
 // The SCAN_DATA_EXPORT job, which writes a project's findings to a CSV file, and the loop that
 // deletes expired files.
 
+import { setImmediate } from "node:timers/promises";
 import { assert, type Clock, type Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import {
@@ -12,6 +13,7 @@ import {
   readAge,
   withSnapshot,
 } from "../../base/index.ts";
+import { findingFilter } from "./excerpts.ts";
 import {
   chunkBytes,
   createExportFile,
@@ -99,6 +101,7 @@ async function* linesOf(
 
   const { csvHeader, findingLine } = await import("./export-csv.ts");
   yield [csvHeader];
+  const select = parameters.cveIds === "" ? null : findingFilter(hasFinding);
   const allowed = filterOf(parameters.limit);
   for await (const image of scannedImages(source, project.name)) {
     signal.throwIfAborted();
@@ -114,7 +117,11 @@ async function* linesOf(
       const ids = await withSnapshot(store, (reader) => labelIdsOfImage(reader, image));
       if (!ids.some((id) => labels.includes(id))) continue;
     }
-    const findings = await findingsOf(source, image);
+    if (select !== null && select(await findingsOf(source, image)).length === 0) continue;
+    // The file has more columns than an excerpt. Pulls are served between two reports.
+    await setImmediate();
+    const report = await withSnapshot(store, (reader) => source.reports.report(reader, image));
+    const findings = report?.findings ?? [];
     const columns = { repository, digest, scanner: scanner.name };
     yield findings.filter(hasFinding).map((finding) => findingLine(columns, finding));
   }

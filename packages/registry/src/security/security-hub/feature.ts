@@ -7,11 +7,15 @@ import { exportRoutes } from "./export.api.ts";
 import { createExportCleanup, createExportJob } from "./export.job.ts";
 import { packageRoutes } from "./packages.api.ts";
 import { runningImageRoutes } from "./running.api.ts";
-import type { ScanSource } from "./scanned-images.ts";
+import { createScanSource, type ScanSource } from "./scanned-images.ts";
 import { SearchLimit } from "./search-limit.api.ts";
 import { securityHubRoutes } from "./security-hub.api.ts";
 
-export function createSecurityHubFeature(env: Env, source: ScanSource): Feature {
+export function createSecurityHubFeature(
+  env: Env,
+  deps: Pick<ScanSource, "store" | "reports">,
+): Feature {
+  const source = createScanSource(env.clock, deps);
   // Separate limits, so that the short requests of any user never wait for a long search.
   const searches = new SearchLimit(env);
   const lookups = new SearchLimit(env);

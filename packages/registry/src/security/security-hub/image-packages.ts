@@ -1,18 +1,20 @@
 // The packages of an image, or the reason why they are unknown. The package search reads manifests
 // and not scan records, because it must also count the images that were never scanned.
 
-import type { Reader } from "@sampan/kv/txn";
+import { setImmediate } from "node:timers/promises";
 import { mediaTypes } from "@sampan/oci/model";
 import { type InstalledPackage, ScanError } from "@sampan/scanner/model";
-import { inProject, type ProjectName, snapshotPerRead } from "../../base/index.ts";
+import { inProject, type ProjectName, snapshotPerRead, withSnapshot } from "../../base/index.ts";
 import {
   describedManifests,
   isGenerated,
   layerLists,
   type ManifestOf,
+  manifestKey,
   manifestLinks,
 } from "../../content/index.ts";
-import { pagesOfOnly, type ScanSource } from "./scanned-images.ts";
+import type { CurrentImage } from "./excerpt-cache.ts";
+import { pagesOfOnly, type ScanSource, withFeed } from "./scanned-images.ts";
 
 export type ImagePackages =
   | { readonly type: "not-an-image" | "not-scanned" | "external" }
@@ -24,59 +26,75 @@ export type ImagePackages =
     };
 
 export interface ListedManifest extends ManifestOf {
-  readonly isIndex: boolean;
+  /** Null unless it is an image with a result. */
+  readonly scanned: CurrentImage | null;
+  readonly hasAllLayers: boolean;
 }
 
 const pageSize = 250;
+const indexTypes: readonly string[] = [mediaTypes.ociIndex, mediaTypes.dockerManifestList];
 
-/** Yields the manifests of the project that follow `after`. */
+/** Yields the manifests of the project that follow `after`. The images of an index stand for it. */
 export async function* projectManifests(
-  { store, only }: ScanSource,
+  source: ScanSource,
   project: ProjectName,
   after: ManifestOf | null,
 ): AsyncGenerator<ListedManifest> {
-  if (only !== undefined) {
-    for (const page of pagesOfOnly(only, project, after))
-      yield* page.map((image) => ({ ...image, isIndex: false }));
-    return;
-  }
-  const range = inProject(manifestLinks, project, after);
-  const pages = describedManifests.pages(snapshotPerRead(store), range, { limit: pageSize });
-  for await (const page of pages) {
-    yield* page.map(({ id, value: { mediaType } }) => ({
-      ...id,
-      isIndex: mediaType === mediaTypes.ociIndex || mediaType === mediaTypes.dockerManifestList,
+  for await (const page of manifestPages(source, project, after)) {
+    const [images, lists] = await withSnapshot(source.store, (reader) =>
+      Promise.all([
+        withFeed(reader, source.reports.among(reader, page)),
+        layerLists.readable.getMany(reader, page),
+      ]),
+    );
+    const scanned = new Map(images.map((image) => [manifestKey(image), image]));
+    yield* page.map((manifest, index) => ({
+      ...manifest,
+      scanned: scanned.get(manifestKey(manifest)) ?? null,
+      hasAllLayers: lists[index]?.skipped.length === 0,
     }));
+    await setImmediate();
   }
 }
 
+async function* manifestPages(
+  { store, only }: ScanSource,
+  project: ProjectName,
+  after: ManifestOf | null,
+): AsyncGenerator<readonly ManifestOf[]> {
+  if (only !== undefined) return yield* pagesOfOnly(only, project, after);
+  const range = inProject(manifestLinks, project, after);
+  const pages = describedManifests.pages(snapshotPerRead(store), range, { limit: pageSize });
+  for await (const page of pages)
+    yield page.filter(({ value }) => !indexTypes.includes(value.mediaType)).map(({ id }) => id);
+}
+
 export async function readImagePackages(
-  reader: Reader,
-  reports: ScanSource["reports"],
-  manifest: ListedManifest,
+  source: ScanSource,
+  { scanned, hasAllLayers, ...manifest }: ListedManifest,
 ): Promise<ImagePackages> {
-  // The images of an index are listed on their own.
-  if (manifest.isIndex) return { type: "not-an-image" };
+  if (scanned?.scan.result.feedRevision === null) return { type: "external" };
   try {
-    const report = await reports.report(reader, manifest);
-    if (report === null) {
-      // An eStargz copy has the packages of its original.
-      if (await isGenerated(reader, manifest)) return { type: "not-an-image" };
-      const isImage = (await reports.images(reader, manifest)).length > 0;
-      return { type: isImage ? "not-scanned" : "not-an-image" };
-    }
-    if (report.inventory === null) return { type: "external" };
-    const { packages, warnings } = report.inventory;
-    const layers = await layerLists.get(reader, manifest);
-    const hasAllLayers = layers?.skipped.length === 0;
+    const found = scanned && (await source.packages.get(scanned));
+    if (!found) return { type: (await isImage(source, manifest)) ? "not-scanned" : "not-an-image" };
+    const { packages, hasWarnings } = found;
     // Release 0.2.0 recognised fewer kinds of packages, and its results have no strict gaps.
-    const [scan] = await reports.scans(reader, manifest.repository, [manifest.digest]);
-    const isCurrent = scan?.result?.summary.strictGaps !== undefined;
-    const isComplete = isCurrent && hasAllLayers && warnings.length === 0 && packages.length > 0;
+    const isCurrent = scanned.scan.result.summary.strictGaps !== undefined;
+    const isComplete = isCurrent && hasAllLayers && !hasWarnings && packages.length > 0;
     return { type: "listed", packages, isComplete };
   } catch (error) {
     // One image that exceeds the scanner's limits must not fail the whole search.
     if (error instanceof ScanError) return { type: "not-scanned" };
     throw error;
   }
+}
+
+async function isImage({ store, reports }: ScanSource, manifest: ManifestOf): Promise<boolean> {
+  // Pulls are served between two manifests.
+  await setImmediate();
+  return withSnapshot(store, async (reader) => {
+    // An eStargz copy has the packages of its original.
+    if (await isGenerated(reader, manifest)) return false;
+    return (await reports.images(reader, manifest)).length > 0;
+  });
 }

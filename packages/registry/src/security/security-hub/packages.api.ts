@@ -1,7 +1,7 @@
 // Lists the images that contain a package, in the projects whose reports the caller may read. Each page
 // also counts the images that it could not search, so that an empty list is not taken for "none".
 
-import { setImmediate } from "node:timers/promises";
+import type { InstalledPackage } from "@sampan/scanner/model";
 import type { PackageMatch } from "@sampan/scanner/sbom";
 import type { XStatic } from "typebox/schema";
 import {
@@ -29,6 +29,7 @@ import {
 } from "./paged-search.api.ts";
 import { sourceFor } from "./scanned-images.ts";
 import type { SecurityHubDeps } from "./security-hub.api.ts";
+import { oncePerObject } from "./value-pool.ts";
 
 const packagesQuery = {
   type: "object",
@@ -67,6 +68,10 @@ async function search(
   const { findPackages, parsePackageQuery } = await import("@sampan/scanner/sbom");
   const wanted = parsePackageQuery(query.name, query.version);
   if (!wanted.ok) return failed("bad-request", wanted.error);
+  const matchesOf = oncePerObject((pkg: InstalledPackage) => findPackages(wanted.value, [pkg]));
+  const matchesIn = oncePerObject((packages: readonly InstalledPackage[]) =>
+    packages.flatMap(matchesOf).slice(0, imageItemsMax),
+  );
 
   return limit.run(async (signal) => {
     const source = await sourceFor(all, query, signal);
@@ -81,17 +86,15 @@ async function search(
     });
     for (const { project, after } of projects.value) {
       for await (const image of projectManifests(source, project.name, after)) {
-        // Pulls are served between two images.
-        await setImmediate();
         signal.throwIfAborted();
         if (!project.repositories.has(image.repository)) continue;
-        const found = await read(context, (it) => readImagePackages(it, source.reports, image));
+        const found = await readImagePackages(source, image);
         if (found.type === "not-scanned") images.not_scanned += 1;
         if (found.type === "external") images.external += 1;
         if (found.type === "listed") {
           images.searched += 1;
           if (!found.isComplete) images.incomplete += 1;
-          const matches = findPackages(wanted.value, found.packages).slice(0, imageItemsMax);
+          const matches = matchesIn(found.packages);
           items.push(
             ...(await apiItems(context, { identity, projectId: project.id }, image, matches)),
           );

@@ -3,7 +3,7 @@
 import { err, ok, type Result } from "@sampan/env";
 import { type Condition, matcherOf, operandsOf, parseFilter } from "../../access/index.ts";
 import { parseProjectName } from "../../base/index.ts";
-import type { ReportedFinding } from "../../content/index.ts";
+import type { HubFinding } from "./excerpts.ts";
 import type { Search } from "./search.ts";
 
 const imageFields = ["project_id", "repository_name", "digest"];
@@ -30,24 +30,25 @@ export function parseSearch(q: string | undefined): Result<Search, string> {
   const isSeverity = matcherOf(on("severity"));
   const isFinding = matcherOf(on(...findingFields));
   const hasIds = on("cve_id").length > 0;
+  const hasFinding = (finding: HubFinding) =>
+    isFinding({
+      cve_id: hasIds ? [finding.id, ...finding.aliases].map(lower) : null,
+      cvss_score_v3: finding.cvss?.score ?? null,
+      package: finding.package.name,
+      status: statusOf(finding),
+    });
   return ok({
     project: projectIn(conditions),
     hasImage: ({ repository, digest }, id) =>
       isImage({ project_id: id, repository_name: repository, digest }),
     hasTags: on("tag").length === 0 ? null : (tag) => isTagged({ tag }),
     hasSeverity: (severity) => isSeverity({ severity: lower(severity) }),
-    hasFinding: (finding) =>
-      isFinding({
-        cve_id: hasIds ? [finding.id, ...finding.aliases].map(lower) : null,
-        cvss_score_v3: finding.cvss?.score ?? null,
-        package: finding.package.name,
-        status: statusOf(finding),
-      }),
+    hasFinding: on(...findingFields).length === 0 ? null : hasFinding,
   });
 }
 
 /** Uses Trivy's words, which Harbor passes on. */
-export function statusOf({ fixedVersion }: ReportedFinding): string {
+export function statusOf({ fixedVersion }: HubFinding): string {
   return fixedVersion === null ? "affected" : "fixed";
 }
 

@@ -1,5 +1,5 @@
-// Searches the findings of all scanned images. Findings are derived and have no index, so a search
-// walks the scan records and reads the report of each image that its conditions do not rule out.
+// Searches the findings of all scanned images. It walks the scan records, and tests the findings of each
+// image that its conditions do not rule out.
 
 import { severities } from "@sampan/scanner/model";
 import {
@@ -10,14 +10,20 @@ import {
   projectOf,
   withSnapshot,
 } from "../../base/index.ts";
-import type { ManifestOf, ReportedFinding } from "../../content/index.ts";
+import type { ManifestOf } from "../../content/index.ts";
+import type { CurrentImage } from "./excerpt-cache.ts";
+import { type Findings, findingFilter, type HubFinding } from "./excerpts.ts";
 import { tagsOfImage } from "./image-names.store.ts";
-import { findingsOf, type ScanSource, scannedImages } from "./scanned-images.ts";
+import { findingsOf, type ScanSource, scannedPages } from "./scanned-images.ts";
 
 export interface Match {
   readonly image: ManifestOf;
   readonly projectId: number;
-  readonly finding: ReportedFinding;
+  readonly finding: HubFinding;
+}
+
+export interface ImageMatches extends Omit<Match, "finding"> {
+  readonly findings: Findings;
 }
 
 export interface Search {
@@ -27,16 +33,18 @@ export interface Search {
   /** Null if the search has no condition on tags. */
   readonly hasTags: ((tags: readonly string[]) => boolean) | null;
   hasSeverity(severity: string): boolean;
-  hasFinding(finding: ReportedFinding): boolean;
+  /** Null if the search has no condition on findings, other than their severity. */
+  readonly hasFinding: ((finding: HubFinding) => boolean) | null;
 }
 
-/** Yields the matches of each image. */
+/** Yields the images that have matches. */
 export async function* searchFindings(
   source: ScanSource,
   search: Search,
   signal: AbortSignal,
-): AsyncGenerator<readonly Match[]> {
+): AsyncGenerator<ImageMatches> {
   const { store } = source;
+  const { hasFinding, hasTags } = search;
   let scope = search.project;
   if (typeof scope === "number") {
     const id = scope;
@@ -45,24 +53,34 @@ export async function* searchFindings(
     scope = found.name;
   }
   const wanted = severities.filter(search.hasSeverity);
+  const select =
+    hasFinding === null && wanted.length === severities.length
+      ? (all: Findings) => all
+      : findingFilter((it) => wanted.includes(it.severity) && (hasFinding?.(it) ?? true));
   let project = null as Project | null;
-  for await (const { repository, digest, scan } of scannedImages(source, scope)) {
+  for await (const page of scannedPages(source, scope)) {
+    const candidates: { image: CurrentImage; projectId: number }[] = [];
+    for (const image of page) {
+      const { counts } = image.scan.result.summary;
+      if (!wanted.some((severity) => (counts[severity] ?? 0) > 0)) continue;
+      const name = projectOf(image.repository);
+      if (name !== null && project?.name !== name) {
+        project = await withSnapshot(store, (reader) => findProject(reader, name));
+      }
+      if (project === null || !search.hasImage(image, project.id)) continue;
+      candidates.push({ image, projectId: project.id });
+    }
+    const isTagged =
+      hasTags &&
+      (await withSnapshot(store, (reader) =>
+        Promise.all(candidates.map(({ image }) => tagsOfImage(reader, image).then(hasTags))),
+      ));
     signal.throwIfAborted();
-    if (!wanted.some((severity) => (scan.result.summary.counts[severity] ?? 0) > 0)) continue;
-    const name = projectOf(repository);
-    if (name !== null && project?.name !== name) {
-      project = await withSnapshot(store, (reader) => findProject(reader, name));
+    for (const [index, { image, projectId }] of candidates.entries()) {
+      if (isTagged?.[index] === false) continue;
+      signal.throwIfAborted();
+      const findings = select(await findingsOf(source, image));
+      if (findings.length > 0) yield { image, projectId, findings };
     }
-    const image = { repository, digest };
-    if (project === null || !search.hasImage(image, project.id)) continue;
-    if (search.hasTags !== null) {
-      const tags = await withSnapshot(store, (reader) => tagsOfImage(reader, image));
-      if (!search.hasTags(tags)) continue;
-    }
-    const projectId = project.id;
-    const findings = await findingsOf(source, image);
-    yield findings
-      .filter((finding) => wanted.includes(finding.severity) && search.hasFinding(finding))
-      .map((finding) => ({ image, projectId, finding }));
   }
 }

@@ -14,7 +14,6 @@ import {
   read,
   reply,
   route,
-  sortedPage,
 } from "../../access/index.ts";
 import {
   type ApiSecuritySummary,
@@ -29,7 +28,8 @@ import { countGenerated, manifestLinks, readRunning } from "../../content/index.
 import type { ScannedImage } from "../scanning/scan-services.ts";
 import { countRunning } from "./running-images.ts";
 import { type ScanSource, sourceFor } from "./scanned-images.ts";
-import { type Match, searchFindings } from "./search.ts";
+import { pageByScore } from "./score-page.ts";
+import { searchFindings } from "./search.ts";
 import type { SearchLimit } from "./search-limit.api.ts";
 import { parseSearch } from "./search-query.api.ts";
 import { countOf, summarizeAll } from "./summary.ts";
@@ -155,16 +155,11 @@ async function search(
     const page = { skip: (query.page - 1) * query.page_size, limit: query.page_size };
     const source = await sourceFor(stored, query, signal);
     const scan = () => searchFindings(source, parsed.value, signal);
-    const { items, total } = await sortedPage(scan, byScore, page);
+    const { items, total } = await pageByScore(scan, page);
     const options = { withTags: query.with_tag };
     const body = await read(context, (reader) => apiItems(reader, identity, items, options));
     const paged = pagedReply<ApiVulnerabilityItem>(url, query, { total, body });
     if (!query.tune_count || total <= tunedCountMax) return paged;
     return { ...paged, headers: { ...paged.headers, "X-Total-Count": "-1" } };
   });
-}
-
-/** The highest score comes first and findings without a score last, as in Harbor. */
-function byScore(a: Match, b: Match): number {
-  return (b.finding.cvss?.score ?? -1) - (a.finding.cvss?.score ?? -1);
 }

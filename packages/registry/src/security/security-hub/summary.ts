@@ -1,9 +1,10 @@
-// Computes the security summary in one walk. The totals come from the scan records, and reports are
+// Computes the security summary in one walk. The totals come from the scan records, and findings are
 // read only for the dangerous CVEs.
 
 import { type Severity, severityRank } from "@sampan/scanner/model";
 import type { ApiDangerousCve } from "../../base/index.ts";
 import type { ScannedImage } from "../scanning/scan-services.ts";
+import { type HubFinding, scoreOf } from "./excerpts.ts";
 import { findingsOf, type ScanSource, scannedImages } from "./scanned-images.ts";
 
 export interface Summary {
@@ -30,7 +31,9 @@ export async function summarizeAll(
   const sums = { scanned: 0, notCovered: 0, total: 0, fixable: 0 };
   const counts: Partial<Record<string, number>> = {};
   const images: ScannedImage[] = [];
-  const cves: ApiDangerousCve[] = [];
+  const cves: HubFinding[] = [];
+  // Images share groups of findings, and a group that was ranked once changes nothing the second time.
+  const seen = new WeakSet<readonly HubFinding[]>();
   for await (const image of scannedImages(source, null)) {
     signal.throwIfAborted();
     const { summary } = image.scan.result;
@@ -43,24 +46,35 @@ export async function summarizeAll(
     }
     if (ranked.some((severity) => countOf(image, severity) > 0)) insert(images, image, byCounts);
     if (!withCves || summary.total === 0) continue;
-    for (const finding of await findingsOf(source, image)) {
-      const lowest = cves[dangerousMax - 1]?.cvss_score_v3 ?? 0;
-      if (finding.cvss === null || finding.cvss.score < lowest) continue;
-      const cve = {
-        cve_id: finding.id,
-        severity: finding.severity,
-        cvss_score_v3: finding.cvss.score,
-        desc: finding.summary,
-        package: finding.package.name,
-        version: finding.package.version,
-      };
-      const same = cves.find(({ cve_id }) => cve_id === cve.cve_id);
-      if (same !== undefined && byScore(same, cve) <= 0) continue;
-      if (same !== undefined) cves.splice(cves.indexOf(same), 1);
-      insert(cves, cve, byScore);
+    for (const group of await findingsOf(source, image)) {
+      if (seen.has(group)) continue;
+      seen.add(group);
+      rankCves(cves, group);
     }
   }
-  return { ...sums, counts, images, cves };
+  return { ...sums, counts, images, cves: cves.map(apiCve) };
+}
+
+/** `group` has findings of one score. */
+function rankCves(top: HubFinding[], group: readonly HubFinding[]): void {
+  if (scoreOf(group[0]) < Math.max(scoreOf(top[dangerousMax - 1]), 0)) return;
+  for (const finding of group) {
+    const rival = top.find(({ id }) => id === finding.id) ?? top[dangerousMax - 1];
+    if (rival !== undefined && byScore(rival, finding) <= 0) continue;
+    if (rival !== undefined) top.splice(top.indexOf(rival), 1);
+    insert(top, finding, byScore);
+  }
+}
+
+function apiCve(finding: HubFinding): ApiDangerousCve {
+  return {
+    cve_id: finding.id,
+    severity: finding.severity,
+    cvss_score_v3: scoreOf(finding),
+    desc: finding.summary,
+    package: finding.package.name,
+    version: finding.package.version,
+  };
 }
 
 export function countOf(image: ScannedImage, severity: Severity): number {
@@ -77,7 +91,6 @@ function byCounts(a: ScannedImage, b: ScannedImage): number {
   return differences.find((difference) => difference !== 0) ?? 0;
 }
 
-function byScore(a: ApiDangerousCve, b: ApiDangerousCve): number {
-  const rankOf = ({ severity }: ApiDangerousCve) => severityRank(severity as Severity);
-  return b.cvss_score_v3 - a.cvss_score_v3 || rankOf(b) - rankOf(a);
+function byScore(a: HubFinding, b: HubFinding): number {
+  return scoreOf(b) - scoreOf(a) || severityRank(b.severity) - severityRank(a.severity);
 }

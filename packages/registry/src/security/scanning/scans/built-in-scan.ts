@@ -13,6 +13,7 @@ import {
 } from "../../../content/index.ts";
 import type { Advisories } from "../../advisories/advisories.job.ts";
 import { gapsOfScan } from "../coverage/gaps.core.ts";
+import { hashInventory } from "../matching/inventory-hash.ts";
 import { encodeKeyHashes } from "../matching/key-hashes.core.ts";
 import { registerSummary } from "../matching/matched-revision.store.ts";
 import type { RematchDeps } from "../matching/rematch.job.ts";
@@ -59,6 +60,7 @@ export async function scanWithBuiltIn(
       summary: summarize(matched.findings, gapsOfScan(matched, inventory, listed)),
       feedRevision: revision,
       generatedMs: env.clock.now(),
+      inventoryHash: hashInventory(inventory),
     },
     async write(transaction) {
       layerLists.put(transaction, image, { ...listed, keyHashes, vulnerableHashes });

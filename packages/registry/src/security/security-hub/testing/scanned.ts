@@ -41,6 +41,20 @@ export async function pushScanned(
   const pushed = testImage(name);
   await pushImage(store, repository(path), pushed, [tag]);
   const image = { repository: repository(path), digest: pushed.digest };
+  await storeReport(store, image, findings, notCovered);
+  return image;
+}
+
+let reportCount = 0;
+
+export async function storeReport(
+  store: Store,
+  image: ManifestOf,
+  findings: readonly ReportedFinding[],
+  notCovered: readonly string[] = [],
+): Promise<void> {
+  reportCount += 1;
+  const task = reportCount;
   const stored = await encodeCompressed({ findings }, "the report");
   const result = {
     scanner: { name: "Trivy", vendor: "Aqua", version: "1" },
@@ -52,8 +66,8 @@ export async function pushScanned(
     transaction.put(externalFindings.key(image), stored);
     scanRecords.put(transaction, image, {
       type: "image",
-      task: 1,
-      reportId: name,
+      task,
+      reportId: `report-${task}`,
       status: "Success",
       message: "",
       startMs: 1,
@@ -61,5 +75,4 @@ export async function pushScanned(
       result,
     });
   });
-  return image;
 }
