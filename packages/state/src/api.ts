@@ -3,7 +3,7 @@
 // The types are those of this release's routes. Harbor and earlier releases can omit a field or add one, so
 // a reader must not count on a field only because its type has it.
 
-import { forEachConcurrently } from "@sampan/env/async";
+import { forEachConcurrently, Semaphore } from "@sampan/env/async";
 import {
   type AnyParts,
   type Endpoint,
@@ -176,15 +176,22 @@ export async function listIfSupported<E extends Endpoint>(
 
 export const isForbidden = (error: unknown) => error instanceof ApiError && error.status === 403;
 
-const requestsAtOnce = 4;
+export const usualRequestsMax = 4;
 
-/** Like `map`, with a few calls in flight. */
+/** Makes requests wait while `requestsMax` others are in flight. */
+export function withRequestLimit(api: Api, requestsMax: number): Api {
+  const slots = new Semaphore(requestsMax);
+  return { url: api.url, send: (...request) => slots.run(1, () => api.send(...request)) };
+}
+
+/** Like `map`, with up to `limit` calls in flight. */
 export async function mapConcurrently<Item, Value>(
   all: readonly Item[],
   read: (item: Item) => Promise<Value>,
+  limit = usualRequestsMax,
 ): Promise<Value[]> {
   const values: Value[] = [];
-  await forEachConcurrently(all, requestsAtOnce, async (item, index) => {
+  await forEachConcurrently(all, limit, async (item, index) => {
     values[index] = await read(item);
   });
   return values;

@@ -3,27 +3,32 @@
 import { permissionsOfRole, publicPermissions } from "@sampan/registry/checks";
 import { type ApiPermission, type ApiProject, visibilityOf } from "@sampan/registry/schema";
 import { type Api, mapConcurrently, send, trySend } from "./api.ts";
-import type { Document } from "./document/document.ts";
 import { subjectOf } from "./entries.ts";
 import type { Rights } from "./kinds/kind.ts";
 import { projectRobot } from "./kinds/robots.ts";
+import type { Needs } from "./read-needs.ts";
 
 interface Question {
   readonly isRobot: boolean;
   /** The projects that the caller sees. */
   readonly projects: readonly ApiProject[];
-  readonly wanted: Document | undefined;
+  /** The projects of the document that will be planned. */
+  readonly named: readonly string[];
+  readonly needs: Needs;
+  readonly requestsMax: number;
 }
 
 /** The reader of the document adds to `unread` what the server refuses to show. */
 export async function readRights(
   api: Api,
-  { isRobot, projects, wanted }: Question,
+  { isRobot, projects, named, needs, requestsMax }: Question,
 ): Promise<Rights & { readonly unread: Set<string> }> {
   const unread = new Set<string>();
   const foreign = new Set<string>();
-  const held = await mapConcurrently(projects, async ({ project_id, name, metadata }) => {
-    const all = await permissionsIn(api, `/project/${project_id}`);
+  const readHeld = async (stored: ApiProject) => {
+    const { project_id, name, metadata } = stored;
+    const isNeeded = needs.rights(stored, isRobot);
+    const all = isNeeded ? await permissionsIn(api, `/project/${project_id}`) : [];
     const whole = new Set(all.filter((each) => !each.repositories).map(nameOf));
     // A caller with a repository limit gets a list that lacks the robots beyond that limit.
     if (!whole.has("robot:list")) unread.add(subjectOf(projectRobot, [name]));
@@ -33,10 +38,10 @@ export async function readRights(
     )
       foreign.add(name);
     return [name, whole] as const;
-  });
-  const byProject = new Map(held);
-  const unseen = (wanted?.projects ?? []).filter(({ name }) => !byProject.has(name));
-  const hidden = await mapConcurrently(unseen, async ({ name }) => {
+  };
+  const byProject = new Map(await mapConcurrently(projects, readHeld, requestsMax));
+  const unseen = named.filter((name) => !byProject.has(name));
+  const hidden = await mapConcurrently(unseen, async (name) => {
     const { status } = await trySend(api, "HEAD /projects", { query: { project_name: name } });
     return status === 404 ? [] : [name];
   });

@@ -1,7 +1,16 @@
 // Reads the configuration of a Sampan or a Harbor as a document.
 
 import { isObject } from "@sampan/env/parse";
-import { type Api, ApiError, isForbidden, list, mapConcurrently, send } from "./api.ts";
+import {
+  type Api,
+  ApiError,
+  isForbidden,
+  list,
+  mapConcurrently,
+  send,
+  usualRequestsMax,
+  withRequestLimit,
+} from "./api.ts";
 import { type Document, documentField } from "./document/document.ts";
 import { type Note, subjectOf } from "./entries.ts";
 import {
@@ -11,10 +20,11 @@ import {
   type StoredObject,
 } from "./inventory.ts";
 import { childKinds } from "./kinds/index.ts";
-import type { Facts, Kind } from "./kinds/kind.ts";
+import { byName, type Facts, type Kind } from "./kinds/kind.ts";
 import { project } from "./kinds/projects.ts";
 import { customRole, hasRolesAndLimits } from "./kinds/roles.ts";
 import { readPublicSettings } from "./kinds/settings.ts";
+import { everything, type Needs, needsOf, type Wanted } from "./read-needs.ts";
 import { readRights } from "./read-rights.ts";
 
 export interface Reading {
@@ -29,8 +39,10 @@ export interface Reading {
 export interface ReadOptions {
   /** The caller is not a system administrator, and gets what its permissions cover. */
   readonly isRestricted?: boolean;
-  /** The document that will be planned, whose projects a restricted caller may not see. */
-  readonly wanted?: Document | undefined;
+  /** With it, the reading lacks what a plan of that document does not need. */
+  readonly wanted?: Wanted | undefined;
+  /** The number of requests in flight. */
+  readonly requestsMax?: number;
   readonly readKind?: KindReader;
 }
 
@@ -38,23 +50,27 @@ interface Reader {
   readonly inventory: Inventory;
   /** Null if a refusal is an error. */
   readonly unread: Set<string> | null;
-  /** The projects whose contents do not matter. */
-  readonly skipped: ReadonlySet<string>;
+  readonly needs: Needs;
+  /** The projects that the caller sees only because they are public, and that no document names. */
+  readonly foreign: ReadonlySet<string>;
+  readonly requestsMax: number;
 }
 
 export async function readDocument(
-  api: Api,
-  { isRestricted = false, wanted, readKind }: ReadOptions = {},
+  server: Api,
+  { isRestricted = false, wanted, requestsMax = usualRequestsMax, readKind }: ReadOptions = {},
 ): Promise<Reading> {
+  const api = withRequestLimit(server, requestsMax);
   const inventory = createInventory(api, isRestricted, readKind);
   const caller = await readCaller(api);
   const projects = await list(api, "GET /projects");
+  const needs = wanted === undefined ? everything : needsOf(wanted, isRestricted);
+  const named = wanted?.document.projects?.map(byName) ?? [];
   const rights = isRestricted
-    ? await readRights(api, { isRobot: caller === null, projects, wanted })
+    ? await readRights(api, { isRobot: caller === null, projects, named, needs, requestsMax })
     : undefined;
-  const skipped = new Set(rights?.foreign);
-  for (const { name } of wanted?.projects ?? []) skipped.delete(name);
-  const reader = { inventory, unread: rights?.unread ?? null, skipped };
+  const foreign = new Set(rights?.foreign).difference(new Set(named));
+  const reader = { inventory, unread: rights?.unread ?? null, needs, foreign, requestsMax };
   const read = { version: 1, ...(await readChildren(reader, undefined, [])) };
   const scope = await inventory.scopeOf(customRole, []);
   // The plan needs the settings that every account can see, though the section counts as unread.
@@ -64,7 +80,8 @@ export async function readDocument(
   const ignoresLimits = !(await hasRolesAndLimits(scope));
   return {
     document,
-    notes: inventory.notes,
+    // The responses arrive in no particular order.
+    notes: inventory.notes.toSorted((a, b) => a.subject.localeCompare(b.subject, "en")),
     objects: inventory.objects,
     facts: { caller, ignoresLimits, projectsWithImages, ...(rights && { rights }) },
   };
@@ -86,17 +103,23 @@ async function readChildren(
   owner: readonly string[],
 ): Promise<object> {
   const fields: Record<string, unknown> = {};
-  if (parent === project && reader.skipped.has(owner[0] ?? "")) return fields;
+  if (parent?.key !== undefined && parent.parent === undefined) {
+    const [key = ""] = owner;
+    if (!reader.needs.contents(parent, key)) return fields;
+    if (parent === project && reader.foreign.has(key)) return fields;
+  }
   for (const kind of childKinds(parent)) {
+    if (!reader.needs.section(kind)) continue;
     const stored = await readIfAllowed(reader, kind, owner);
     if (stored === null) continue;
     const keys = [...stored.keys()].filter((key) => key !== kind.builtIn).sort();
-    const values = await mapConcurrently(keys, async (key) => {
+    const readOne = async (key: string) => {
       const value = stored.get(key)?.value;
       return isObject(value)
         ? { ...value, ...(await readChildren(reader, kind, [...owner, key])) }
         : value;
-    });
+    };
+    const values = await mapConcurrently(keys, readOne, reader.requestsMax);
     const [name = "", inner] = kind.at;
     const value = kind.key ? values : values[0];
     fields[name] = inner === undefined ? value : { ...(fields[name] as object), [inner]: value };

@@ -42,7 +42,8 @@ export async function runApply(call: Call<ApplyOptions>): Promise<void> {
     );
   }
   const { document, lineOf } = await readDocumentFile(terminal, file);
-  const { document: current, facts, notes: unread } = await readServer(server, document);
+  const wanted = { document, prune: prune === true };
+  const { document: current, facts, notes: unread } = await readServer(server, wanted);
   const listed = withFollowedRules(current, withStoredPatterns(current, document));
   const { document: desired, notes: safeguards } = withStoredSafeguards(current, listed, prune);
   const plan = planChanges(current, withProjectDefaults(current, desired, prune), {
@@ -140,7 +141,8 @@ function printPlan({ terminal }: Call, { changes, notes, unlisted }: Plan): void
   const more =
     unlisted.length > unlistedShownMax ? ` and ${unlisted.length - unlistedShownMax} more` : "";
   const message = unlisted.slice(0, unlistedShownMax).join(", ") + more;
-  printNotes(terminal, [{ subject: "--prune would also remove or change", message }]);
+  // Pruning would read the other projects, and keep what they use.
+  printNotes(terminal, [{ subject: "--prune may also remove or change", message }]);
 }
 
 function detailsOf({ action, fields, before, after }: Change): string[] {

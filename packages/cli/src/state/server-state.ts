@@ -1,11 +1,14 @@
 // Reads a server's configuration with the client of the admin verbs.
 
 import { apiBase } from "@sampan/registry/schema";
-import { type Api, ApiError, type Document, type Note, readDocument } from "@sampan/state";
+import { type Api, ApiError, type Note, readDocument, type Wanted } from "@sampan/state";
 import type { ServerClient } from "../admin/client/server-client.ts";
 import { CommandFailure } from "../failure.ts";
 import { printable } from "../output.ts";
 import type { Terminal } from "../terminal.ts";
+
+/** Each project takes over ten small requests, so a distant server needs many in flight. */
+const requestsMax = 32;
 
 /** `subject` returns the object that is being changed, which the server's warnings then name. */
 export function apiOf(server: ServerClient, subject?: () => string): Api {
@@ -18,7 +21,7 @@ export function apiOf(server: ServerClient, subject?: () => string): Api {
 
 export async function readServer(
   server: ServerClient,
-  wanted?: Document,
+  wanted?: Wanted,
 ): ReturnType<typeof readDocument> {
   // Only a system administrator can read this.
   const probe = await server.ask("GET /configurations");
@@ -26,7 +29,8 @@ export async function readServer(
   if (!isRestricted && !probe.ok) throw server.refused(probe);
   if (probe.body === null)
     throw new CommandFailure(`${server.url} does not serve the management API`);
-  return readDocument(apiOf(server), { isRestricted, wanted }).catch((error: unknown) => {
+  const options = { isRestricted, wanted, requestsMax };
+  return readDocument(apiOf(server), options).catch((error: unknown) => {
     throw error instanceof ApiError ? new CommandFailure(printable(error.message)) : error;
   });
 }
