@@ -10,6 +10,7 @@ import { startDemo } from "./demo/demo.ts";
 import { inNewTab } from "./fixture.ts";
 import { flows } from "./flows.ts";
 import { healthFlow } from "./health-flow.ts";
+import { inputFlow } from "./input-flow.ts";
 import { limitFlow } from "./limit-flow.ts";
 import { modelFlow } from "./model-flow.ts";
 import { operationFlows } from "./operation-flows.ts";
@@ -61,6 +62,7 @@ async function prepare({ folder, atEnd, isShortRun = false }: Bench): Promise<re
     modelFlow,
     ...operationFlows,
     healthFlow,
+    inputFlow,
     blockFlow,
     // It evicts the node west-1, which earlier flows need.
     actionsFlow,

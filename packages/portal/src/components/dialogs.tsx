@@ -2,7 +2,7 @@
 // open with the error and everything that the user typed.
 
 import { Button, Group, Modal, Stack, Text } from "@mantine/core";
-import { type ReactNode, useEffect, useState } from "react";
+import { type Context, createContext, type ReactNode, useEffect, useState } from "react";
 import { useAction } from "../api/queries.ts";
 import { useCommonText } from "../i18n/shared-messages.ts";
 import { ErrorAlert } from "./states.tsx";
@@ -14,13 +14,25 @@ export interface DialogProps {
   readonly children: ReactNode;
 }
 
+/** Lets the content of a dialog turn off closing with Esc. */
+export const SetIgnoresEscape: Context<(ignores: boolean) => void> = createContext<
+  (ignores: boolean) => void
+>(() => {});
+
 export function Dialog({ title, size, onClose, children }: DialogProps): ReactNode {
   const t = useCommonText();
   // Mantine returns the focus only if the dialog stays mounted after closing.
   const [opener] = useState(() => document.activeElement as HTMLElement | null);
   useEffect(() => () => opener?.focus(), [opener]);
+  const [ignoresEscape, setIgnoresEscape] = useState(false);
   return (
-    <Modal.Root opened size={size} onClose={onClose} closeOnClickOutside={false}>
+    <Modal.Root
+      opened
+      size={size}
+      onClose={onClose}
+      closeOnClickOutside={false}
+      closeOnEscape={!ignoresEscape}
+    >
       <Modal.Overlay />
       <Modal.Content>
         {/* Without a role, this <header> would be a second banner beside the page's. */}
@@ -28,7 +40,9 @@ export function Dialog({ title, size, onClose, children }: DialogProps): ReactNo
           <Modal.Title>{title}</Modal.Title>
           <Modal.CloseButton aria-label={t("close")} />
         </Modal.Header>
-        <Modal.Body>{children}</Modal.Body>
+        <Modal.Body>
+          <SetIgnoresEscape value={setIgnoresEscape}>{children}</SetIgnoresEscape>
+        </Modal.Body>
       </Modal.Content>
     </Modal.Root>
   );

@@ -2,10 +2,12 @@
 
 import { Alert, Button, Skeleton, Stack, Text, ThemeIcon } from "@mantine/core";
 import type { UseQueryResult } from "@tanstack/react-query";
-import { CircleAlert, type LucideIcon } from "lucide-react";
+import { CircleAlert, Clock, type LucideIcon } from "lucide-react";
 import type { ReactNode } from "react";
 import { describeError } from "../api/queries.ts";
 import { useCommonText } from "../i18n/shared-messages.ts";
+import { useIsOverdue } from "./clock.ts";
+import { useFormats } from "./values.tsx";
 
 export interface EmptyStateProps {
   readonly icon: LucideIcon;
@@ -32,10 +34,13 @@ export function EmptyState({ icon: Icon, title, hint, children }: EmptyStateProp
   );
 }
 
-export function LoadingState(): ReactNode {
+/** `slowHint` appears if the response is overdue. */
+export function LoadingState({ slowHint }: { readonly slowHint?: string }): ReactNode {
   const t = useCommonText();
+  const isOverdue = useIsOverdue(true);
   return (
     <Stack p="md" role="status" aria-busy aria-label={t("loading")}>
+      {isOverdue && <Text size="sm">{slowHint ?? t("slow")}</Text>}
       <Skeleton h={20} />
       <Skeleton h={20} />
       <Skeleton h={20} w="60%" />
@@ -64,15 +69,29 @@ export function ErrorAlert({ error, title, onRetry }: ErrorAlertProps): ReactNod
   );
 }
 
+/** Dates what follows it, while that cannot be read again. */
+export function OutdatedNote({ readMs }: { readonly readMs: number }): ReactNode {
+  const t = useCommonText();
+  const { dateTime } = useFormats();
+  return (
+    <Alert color="yellow" role="status" p="xs" icon={<Clock size={18} />} className="outdated-note">
+      {t("outdated", { time: dateTime(new Date(readMs)) })}
+    </Alert>
+  );
+}
+
 export interface LoadedProps<Data> {
   readonly query: UseQueryResult<Data>;
   readonly children: (data: Data) => ReactNode;
 }
 
-/** Renders its children once the data is there. If a reload fails, they stay below the error. */
+/** Renders its children once the data is there. If a reload fails or hangs, they stay, with their age. */
 export function Loaded<Data>({ query, children }: LoadedProps<Data>): ReactNode {
   const t = useCommonText();
+  const isOverdue = useIsOverdue(query.isFetching);
   if (query.isPending) return <LoadingState />;
+  // The previous page of a list, which stays while the next one loads, has no time.
+  const isOutdated = (query.isError || isOverdue) && query.dataUpdatedAt > 0;
   return (
     <>
       <ErrorAlert
@@ -80,6 +99,7 @@ export function Loaded<Data>({ query, children }: LoadedProps<Data>): ReactNode 
         title={t("loadFailed")}
         onRetry={() => void query.refetch()}
       />
+      {isOutdated && <OutdatedNote readMs={query.dataUpdatedAt} />}
       {query.data !== undefined && children(query.data)}
     </>
   );

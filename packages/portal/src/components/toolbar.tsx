@@ -3,8 +3,9 @@
 import { ActionIcon, Group, Menu, TextInput } from "@mantine/core";
 import { useDebouncedCallback } from "@mantine/hooks";
 import { Ellipsis, Search } from "lucide-react";
-import { type ReactNode, useEffect, useRef } from "react";
+import { type ReactNode, useRef } from "react";
 import { useCommonText } from "../i18n/shared-messages.ts";
+import { useFollowUrl } from "./follow-url.ts";
 import type { ListState } from "./list-state.ts";
 
 const typingPauseMs = 250;
@@ -48,10 +49,10 @@ export function FilterBox({
   const t = useCommonText();
   const input = useRef<HTMLInputElement>(null);
   const apply = useDebouncedCallback((text: string) => list.set({ [name]: text }), typingPauseMs);
-  // Follows the URL, except while the user is typing.
-  useEffect(() => {
-    if (input.current && input.current !== document.activeElement) input.current.value = value;
-  }, [value]);
+  useFollowUrl(input, (isFromHistory) => {
+    if (isFromHistory) apply.cancel();
+    if (input.current) input.current.value = value;
+  });
   return (
     <TextInput
       ref={input}

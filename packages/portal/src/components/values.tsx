@@ -14,6 +14,7 @@ import type { ReactNode } from "react";
 import { createFormats, type Formats } from "../i18n/format.ts";
 import { useLanguage } from "../i18n/messages.ts";
 import { useCommonText } from "../i18n/shared-messages.ts";
+import { useNow } from "./clock.ts";
 
 /** Loading the data of a locale is slow, so each language's formats are created on first use. */
 const formats: Record<string, Formats> = {};
@@ -27,11 +28,12 @@ export function useFormats(): Formats {
 /** Shows how long ago, with the exact time as a tooltip. The API sends year 1 for "never". */
 export function Time({ value }: { readonly value: string | null | undefined }): ReactNode {
   const format = useFormats();
+  const now = useNow();
   const time = new Date(value ?? 0);
   if (!(time.getTime() > 0)) return <NoValue />;
   return (
     <time dateTime={time.toISOString()} title={format.exactTime(time)} className="nowrap">
-      {format.relative(time, new Date())}
+      {format.relative(time, now)}
     </time>
   );
 }

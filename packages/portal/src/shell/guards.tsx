@@ -5,13 +5,16 @@ import { type ReactNode, useEffect, useRef, useState } from "react";
 import { Navigate, Outlet, ScrollRestoration, useLocation, useNavigate } from "react-router";
 import { sessionKey } from "../api/queries.ts";
 import { loadSession, SessionContext, useSession } from "../api/session.ts";
-import { Loaded } from "../components/states.tsx";
+import { LeaveGuard } from "../components/leave-guard.tsx";
+import { Loaded, LoadingState } from "../components/states.tsx";
 import { signInLink } from "../links.ts";
+import { useText } from "./messages.ts";
 import { ForbiddenPage } from "./status-pages.tsx";
 
 export const sessionQuery = { queryKey: sessionKey, queryFn: loadSession } as const;
 
 export function SessionRoot(): ReactNode {
+  const t = useText();
   const session = useQuery({ ...sessionQuery, refetchOnMount: false });
   const navigate = useNavigate();
   const isSignedIn = Boolean(session.data?.user);
@@ -26,10 +29,12 @@ export function SessionRoot(): ReactNode {
     wasSignedIn.current = isSignedIn;
   }, [isSignedIn, navigate]);
 
+  if (session.isPending) return <LoadingState slowHint={t("slowStart")} />;
   if (session.data === undefined) return <Loaded query={session}>{() => null}</Loaded>;
   return (
     <SessionContext value={session.data}>
       <Outlet context={hasExpired} />
+      <LeaveGuard />
       <ScrollRestoration />
     </SessionContext>
   );

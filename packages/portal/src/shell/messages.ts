@@ -66,6 +66,9 @@ export const { useText } = defineMessages(
     menu: "Menu",
     navigation: "Main navigation",
     projectNavigation: "Project sections",
+    slowStart:
+      "The registry has not responded yet. Its metadata store may be down. The page keeps waiting, " +
+      "and sampan doctor can show the cause.",
     skipToContent: "Skip to content",
     readOnly: "The registry is read-only. Pushes and deletions are refused.",
     notFound: "Page not found",
@@ -139,6 +142,8 @@ export const { useText } = defineMessages(
     menu: "菜单",
     navigation: "主导航",
     projectNavigation: "项目导航",
+    slowStart:
+      "仓库服务尚未响应，其元数据存储可能已宕机。页面将继续等待，可运行 sampan doctor 查看原因。",
     skipToContent: "跳到主要内容",
     readOnly: "仓库处于只读模式，无法推送或删除。",
     notFound: "页面不存在",

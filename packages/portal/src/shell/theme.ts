@@ -1,9 +1,17 @@
 // The portal's colours, type and component defaults. Text colours meet WCAG AA in both schemes.
 
 import { type CSSVariablesResolver, createTheme, type MantineThemeOverride } from "@mantine/core";
+import type { MouseEvent } from "react";
 
 const fontFamily =
   'Inter, system-ui, -apple-system, "Segoe UI", Roboto, "PingFang SC", "Microsoft YaHei", sans-serif';
+
+/** A quick action has ended before the second click of a double click, which would start it again. */
+function ignoreRepeatedClick(event: MouseEvent): void {
+  if (event.detail <= 1) return;
+  event.preventDefault();
+  event.stopPropagation();
+}
 
 export const theme: MantineThemeOverride = createTheme({
   primaryColor: "sea",
@@ -46,10 +54,12 @@ export const theme: MantineThemeOverride = createTheme({
   components: {
     Anchor: { defaultProps: { inherit: true } },
     Badge: { defaultProps: { variant: "light", radius: "sm", tt: "none", fw: 600 } },
+    Button: { defaultProps: { onClickCapture: ignoreRepeatedClick } },
     Table: {
       defaultProps: { highlightOnHover: true, verticalSpacing: "xs", horizontalSpacing: "md" },
     },
     Menu: { defaultProps: { shadow: "md", withInitialFocusPlaceholder: false } },
+    MenuItem: { defaultProps: { onClickCapture: ignoreRepeatedClick } },
   },
 });
 

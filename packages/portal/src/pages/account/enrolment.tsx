@@ -9,6 +9,7 @@ import type {
 import { type ReactNode, useState } from "react";
 import { CodeBlock, CopyButton, CopyLine } from "../../components/code.tsx";
 import { Dialog, FormDialog } from "../../components/dialogs.tsx";
+import { ShownOnce } from "../../components/leave-guard.tsx";
 import { postLogin } from "./log-in.ts";
 import { useFactorText } from "./second-factor-messages.ts";
 
@@ -110,7 +111,9 @@ export function RecoveryCodesDialog(props: {
     <Dialog title={t("recoveryCodes")} onClose={props.onClose}>
       <Stack>
         <Text size="sm">{t("recoveryHint")}</Text>
-        <CodeBlock text={text} />
+        <ShownOnce>
+          <CodeBlock text={text} />
+        </ShownOnce>
         <Group justify="flex-end">
           <CopyButton text={text} />
           <Button onClick={props.onClose}>{t("saved")}</Button>

@@ -8,6 +8,7 @@ import { send } from "../../api/client.ts";
 import { useSession } from "../../api/session.ts";
 import { CopyLine } from "../../components/code.tsx";
 import { Dialog, FormDialog } from "../../components/dialogs.tsx";
+import { ShownOnce } from "../../components/leave-guard.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { loginCommand } from "../browse/commands.ts";
 import { required } from "./fields.ts";
@@ -86,7 +87,9 @@ function SecretDialog({ secret, onClose }: { secret: string; onClose: () => void
     <Dialog title={t("tokenCreated")} size="lg" onClose={onClose}>
       <Stack gap="sm">
         <Alert color="yellow">{t("shownOnce")}</Alert>
-        <CopyLine text={secret} label={t("copyToken")} />
+        <ShownOnce>
+          <CopyLine text={secret} label={t("copyToken")} />
+        </ShownOnce>
         <Text size="sm">{t("loginHint")}</Text>
         <CopyLine text={loginCommand("docker", registryHost, user?.username)} />
         <Button ml="auto" onClick={onClose}>

@@ -3,9 +3,10 @@
 import { Box, Combobox, Group, Kbd, Text, TextInput, useCombobox } from "@mantine/core";
 import { useDebouncedValue, useHotkeys, useMediaQuery } from "@mantine/hooks";
 import { FolderOpen, type LucideIcon, Package, PackageSearch, Search } from "lucide-react";
-import { type ReactNode, useEffect, useRef, useState } from "react";
+import { type ReactNode, useRef, useState } from "react";
 import { useLocation, useNavigate } from "react-router";
 import { usePage } from "../../api/queries.ts";
+import { useFollowUrl } from "../../components/follow-url.ts";
 import { contains } from "../../components/list-state.ts";
 import { projectLink, repositoryLink } from "../../links.ts";
 import { useText } from "./search-messages.ts";
@@ -36,10 +37,7 @@ export function SearchBox(): ReactNode {
   const isNarrow = useMediaQuery("(max-width: 48em)");
   const [text, setText] = useState("");
   const searched = pathname === "/search" ? (new URLSearchParams(search).get("q") ?? "") : "";
-  // Follows the URL, unless the user has started another search while the page was loading.
-  useEffect(() => {
-    if (input.current !== document.activeElement) setText(searched);
-  }, [searched]);
+  useFollowUrl(input, () => setText(searched));
 
   const focus = (): void => {
     if (document.querySelector("[aria-modal=true]") !== null) return;

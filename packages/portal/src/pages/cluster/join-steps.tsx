@@ -8,6 +8,7 @@ import { send } from "../../api/client.ts";
 import { consolePart } from "../../api/console.ts";
 import { useAction } from "../../api/queries.ts";
 import { CopyLine } from "../../components/code.tsx";
+import { ShownOnce } from "../../components/leave-guard.tsx";
 import { ErrorAlert } from "../../components/states.tsx";
 import { useFormats } from "../../components/values.tsx";
 import { useText as useActionText } from "./action-messages.ts";
@@ -97,9 +98,11 @@ function TokenStep({ made, onMade }: TokenStepProps): ReactNode {
           </Button>
         </Group>
       ) : (
-        <Alert role="status" color="yellow" icon={<KeyRound size={18} />}>
-          {t("tokenOnce", { time: dateTime(new Date(made.expiry_time)) })}
-        </Alert>
+        <ShownOnce>
+          <Alert role="status" color="yellow" icon={<KeyRound size={18} />}>
+            {t("tokenOnce", { time: dateTime(new Date(made.expiry_time)) })}
+          </Alert>
+        </ShownOnce>
       )}
       <ErrorAlert error={create.error} />
     </Step>

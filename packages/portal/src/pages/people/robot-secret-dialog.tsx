@@ -7,6 +7,7 @@ import type { ReactNode } from "react";
 import { useSession } from "../../api/session.ts";
 import { CopyLine } from "../../components/code.tsx";
 import { Dialog } from "../../components/dialogs.tsx";
+import { ShownOnce } from "../../components/leave-guard.tsx";
 import { saveFile } from "../../components/save-file.ts";
 import { useFormats } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
@@ -37,7 +38,9 @@ export function RobotSecretDialog({
   return (
     <Dialog title={t("secretTitle")} size="lg" onClose={onClose}>
       <Stack>
-        <Alert color="yellow">{t("secretOnce")}</Alert>
+        <ShownOnce>
+          <Alert color="yellow">{t("secretOnce")}</Alert>
+        </ShownOnce>
         {lines.map(({ title, text, copy }) => (
           <div key={title}>
             <Text size="sm" fw={500} mb={4}>

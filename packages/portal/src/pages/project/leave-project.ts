@@ -19,7 +19,7 @@ export function useLeaveProject(): () => Promise<void> {
     };
   }, []);
   return async () => {
-    await navigate("/projects");
+    await navigate("/projects", { replace: true });
     // The navigation ends before React has replaced the page.
     await new Promise<void>((resolve) => {
       if (onUnmount.current === null) resolve();

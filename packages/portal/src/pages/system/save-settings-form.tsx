@@ -5,6 +5,7 @@ import type { ApiConfigurationChange } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
 import { send } from "../../api/client.ts";
 import { keyOf, queryClient, useAction } from "../../api/queries.ts";
+import { useUnsavedChanges } from "../../components/leave-guard.tsx";
 import { ErrorAlert } from "../../components/states.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { useText } from "./settings-messages.ts";
@@ -26,6 +27,7 @@ export function SaveSettingsForm({
   const t = useText();
   const common = useCommonText();
   const changeCount = Object.keys(change).length;
+  useUnsavedChanges(changeCount > 0);
   const save = useAction(
     async () => {
       await send("PUT /configurations", { body: change });

@@ -1,10 +1,9 @@
 // Searches the findings of all scanned images, for example for the images that have one CVE.
 
-import { Text, TextInput } from "@mantine/core";
-import { useDebouncedCallback } from "@mantine/hooks";
+import { Text } from "@mantine/core";
 import type { ApiVulnerabilityItem } from "@sampan/registry/schema";
 import { SearchX } from "lucide-react";
-import { type ReactNode, useEffect, useRef } from "react";
+import type { ReactNode } from "react";
 import { usePage } from "../../../api/queries.ts";
 import { type Column, DataTable } from "../../../components/data-table.tsx";
 import {
@@ -14,7 +13,7 @@ import {
   useListState,
 } from "../../../components/list-state.ts";
 import { EmptyState } from "../../../components/states.tsx";
-import { Toolbar } from "../../../components/toolbar.tsx";
+import { FilterBox, Toolbar } from "../../../components/toolbar.tsx";
 import { useRunningColumn } from "../../running/running-column.tsx";
 import { RunningFilter, RunningGaps, runningIn } from "../../running/running-filter.tsx";
 import { useAdminText } from "../admin-messages.ts";
@@ -122,8 +121,8 @@ export function SearchPage(): ReactNode {
         placeholder={t("searchCve")}
         actions={<ExportButton cveIds={id === "" || isCompleteId(id) ? id : `*${id}*`} />}
       >
-        <TextFilter list={list} name="package" label={artifactText("package")} />
-        <TextFilter list={list} name="repository" label={t("repository")} />
+        <FilterBox list={list} name="package" width="9rem" placeholder={artifactText("package")} />
+        <FilterBox list={list} name="repository" width="9rem" placeholder={t("repository")} />
         <FindingFilters list={list} />
         <RunningFilter list={list} />
       </Toolbar>
@@ -138,37 +137,5 @@ export function SearchPage(): ReactNode {
         empty={<EmptyState icon={SearchX} title={t("noResults")} hint={t("noResultsHint")} />}
       />
     </>
-  );
-}
-
-const typingPauseMs = 400;
-
-function TextFilter({
-  list,
-  name,
-  label,
-}: {
-  list: ListState;
-  name: string;
-  label: string;
-}): ReactNode {
-  const input = useRef<HTMLInputElement>(null);
-  const value = list.get(name);
-  const apply = useDebouncedCallback((text: string) => list.set({ [name]: text }), typingPauseMs);
-  // Follows the URL, except while the user is typing.
-  useEffect(() => {
-    if (input.current && input.current !== document.activeElement) input.current.value = value;
-  }, [value]);
-  return (
-    <TextInput
-      ref={input}
-      type="search"
-      w={135}
-      maxLength={255}
-      aria-label={label}
-      placeholder={label}
-      defaultValue={value}
-      onChange={(event) => apply(event.currentTarget.value)}
-    />
   );
 }

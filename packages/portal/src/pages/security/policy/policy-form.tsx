@@ -28,6 +28,7 @@ import { type ReactNode, use, useState } from "react";
 import { send } from "../../../api/client.ts";
 import { keyOf, queryClient, useAction, usePage } from "../../../api/queries.ts";
 import { ProjectContext } from "../../../api/session.ts";
+import { useUnsavedChanges } from "../../../components/leave-guard.tsx";
 import { NumberField } from "../../../components/number-field.tsx";
 import { Section } from "../../../components/page.tsx";
 import { useCommonText } from "../../../i18n/shared-messages.ts";
@@ -57,6 +58,7 @@ export function PolicyForm({ system }: PolicyFormProps): ReactNode {
     project || !system ? "/projects/:project" : (`/system/policies/${system.name}` as const);
   const isReadOnly = !can("project:update");
   const [changes, setChanges] = useState<Partial<Record<Setting, string>>>({});
+  useUnsavedChanges(Object.keys(changes).length > 0);
   const saved: Partial<Record<string, string>> = {
     ...initialPolicySettings,
     ...(project ? project.metadata : system?.policy.metadata),
