@@ -1,5 +1,6 @@
 // The list of projects, which is the portal's first page.
 
+import { useStorageAge } from "../../components/storage-age.ts";
 import "./key-figures.css";
 import { Box, Button, SegmentedControl } from "@mantine/core";
 import { visibilities } from "@sampan/registry/schema";
@@ -88,6 +89,7 @@ function KeyFigures(): ReactNode {
   const { number, bytes } = useFormats();
   const { isAdmin } = useSession();
   const { data } = useJson("GET /statistics");
+  const ageOf = useStorageAge();
   const counted = (kind: "project" | "repo"): { value: string; hint: string } => {
     if (data === undefined) return { value: "—", hint: "\u00a0" };
     const open = data[`public_${kind}_count`];
@@ -103,7 +105,7 @@ function KeyFigures(): ReactNode {
         <Stat
           label={t("storage")}
           value={data ? bytes(data.total_storage_consumption) : "—"}
-          hint={t("storageHint")}
+          hint={ageOf(data) ?? t("storageHint")}
         />
       )}
     </Box>

@@ -8,6 +8,7 @@ import { noSessionRenewal } from "../../api/client.ts";
 import { keyOf, queryClient, useJson } from "../../api/queries.ts";
 import { PageHeader, Section, Stat } from "../../components/page.tsx";
 import { Loaded } from "../../components/states.tsx";
+import { useStorageAge } from "../../components/storage-age.ts";
 import { usageColor } from "../../components/usage-color.ts";
 import { useFormats } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
@@ -104,6 +105,7 @@ function Storage(): ReactNode {
   const common = useCommonText();
   const { bytes } = useFormats();
   const statistics = useJson("GET /statistics", passive);
+  const ageOf = useStorageAge();
   const volumes = useJson("GET /systeminfo/volumes", passive);
   const status = useJson("GET /system/gc/status", passive).data;
   return (
@@ -113,7 +115,7 @@ function Storage(): ReactNode {
           <Stat
             label={t("storageUsed")}
             value={bytes(all.total_storage_consumption)}
-            hint={t("storageUsedHint")}
+            hint={ageOf(all) ?? t("storageUsedHint")}
           />
         )}
       </Loaded>

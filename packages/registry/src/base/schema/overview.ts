@@ -25,6 +25,8 @@ export const statisticSchema = {
     total_repo_count: { type: "integer" },
     /** Bytes of all blobs, each once. */
     total_storage_consumption: { type: "integer" },
+    /** When those bytes were summed up. Absent if that was within the last five seconds. */
+    sampan_storage_time: time,
   },
 } as const;
 export type ApiStatistic = XStatic<typeof statisticSchema>;

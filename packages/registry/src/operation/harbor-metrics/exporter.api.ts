@@ -23,6 +23,7 @@ import {
   readModelFormats,
   readPullCounts,
   readQuota,
+  sumBlobBytes,
   typeOf,
 } from "../../content/index.ts";
 import { createStorageTotal } from "../storage/storage-total.api.ts";
@@ -40,7 +41,7 @@ const limit = 500;
 
 export function createExporter(env: Env, deps: ExporterDeps): Exporter {
   const { store } = deps;
-  const storage = createStorageTotal(env, store);
+  const storage = createStorageTotal(env, () => sumBlobBytes(env, store));
   const formats = createFormatCache();
   const declared = Object.entries(gauges).map(([name, [help, ...labels]]) => ({
     name,
@@ -50,7 +51,8 @@ export function createExporter(env: Env, deps: ExporterDeps): Exporter {
 
   async function* read(): AsyncGenerator<readonly Sample[]> {
     yield await withSnapshot(store, (reader) => systemSamples(reader, deps, env.clock.now()));
-    yield [["statistics_total_storage_consumption", await storage.bytes()], ...healthSamples(1)];
+    const { bytes } = await storage.read();
+    yield [["statistics_total_storage_consumption", bytes], ...healthSamples(1)];
     const page = { after: null as string | null, limit };
     do {
       const { projects, more } = await withSnapshot(store, (at) => listProjects(at, page));

@@ -3,6 +3,7 @@
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import { type Feature, withDeps } from "../../access/index.ts";
+import { sumBlobBytes } from "../../content/index.ts";
 import { createStorageTotal } from "../storage/storage-total.api.ts";
 import { jobServiceRoutes } from "./job-service.api.ts";
 import { overviewRoutes } from "./overview.api.ts";
@@ -12,10 +13,11 @@ export function createSystemFeature(
   env: Env,
   { store, blobs, rootCertificate }: SystemDeps & { readonly store: Store },
 ): Feature {
+  const storageTotal = createStorageTotal(env, () => sumBlobBytes(env, store));
   return {
     routes: [
       ...withDeps({ blobs, rootCertificate }, systemRoutes),
-      ...withDeps({ storageTotal: createStorageTotal(env, store) }, overviewRoutes),
+      ...withDeps({ storageTotal }, overviewRoutes),
       ...jobServiceRoutes,
     ],
   };

@@ -20,6 +20,7 @@ import {
   type ApiSearch,
   type ApiSearchRepository,
   type ApiStatistic,
+  isoTime,
   type Project,
   type ProjectName,
   projectOf,
@@ -39,6 +40,9 @@ const searchQuery = {
 export interface OverviewDeps {
   readonly storageTotal: StorageTotal;
 }
+
+/** An older total of the storage usage is returned with its time. */
+const currentMsMax = 5_000;
 
 export const overviewRoutes = [
   route({
@@ -76,7 +80,8 @@ async function statistics(
   { storageTotal }: OverviewDeps,
 ): Promise<ApiReply<ApiStatistic>> {
   const admin = isAdmin(identity);
-  const storage = admin ? await storageTotal.bytes() : 0;
+  const storage = admin ? await storageTotal.read() : { bytes: 0, ageMs: 0 };
+  const summedMs = Math.round(context.env.clock.now() - storage.ageMs);
   return read(context, async (reader) => {
     const seen = await seenProjects(reader, identity);
     const open = seen.filter((project) => project.public);
@@ -92,7 +97,8 @@ async function statistics(
       private_repo_count: closedRepositories,
       total_project_count: admin ? seen.length : 0,
       total_repo_count: admin ? openRepositories + closedRepositories : 0,
-      total_storage_consumption: storage,
+      total_storage_consumption: storage.bytes,
+      ...(storage.ageMs > currentMsMax && { sampan_storage_time: isoTime(summedMs) }),
     };
     return reply(200, body);
   });
