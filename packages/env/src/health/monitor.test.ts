@@ -44,6 +44,22 @@ simulate("a check that hangs or throws is a finding, and delays no other", async
   assert.equal(hangs, 2);
 });
 
+simulate("a costly check does not run early", async (clock) => {
+  const monitor = createHealthMonitor(clock, [
+    checkOf("slow", () => clock.sleep(1_000).then(() => [])),
+  ]);
+  const ageAfter = async (ms: number) => {
+    await clock.sleep(ms);
+    monitor.expire("slow");
+    await monitor.refresh("due");
+    return monitor.ageMsOf("slow");
+  };
+  assert.deepEqual(
+    [await ageAfter(0), await ageAfter(40_000), await ageAfter(10_000)],
+    [1_000, 41_000, 1_000],
+  );
+});
+
 simulate("a check can have its own timeout", async (clock) => {
   const slow = () => clock.sleep(20_000).then(() => [problem("a")]);
   const findings = await runChecks(clock, [

@@ -12,6 +12,9 @@ export const checkTimeoutMs = 5_000;
 const defaultIntervalMs = 60_000;
 /** A check that hangs is not started again before this, so that its runs do not pile up. */
 const abandonMs = 300_000;
+/** `expire` spares a result for this long, or for `freshTimes` the time that its run took. */
+const freshMsMin = 5_000;
+const freshTimes = 50;
 
 /** The findings of one successful run. Each run gives a new object. */
 export interface CheckResult {
@@ -23,6 +26,10 @@ export interface CheckResult {
 export interface HealthMonitor {
   /** Runs all checks, or those that are due. Resolves within their timeout, and never rejects. */
   refresh(which: "all" | "due"): Promise<void>;
+  /** Makes a check due ahead of its interval, unless that would cost much or it has just run. */
+  expire(check: string): void;
+  /** Returns how long ago the check's latest run began, or undefined if none has ended. */
+  ageMsOf(check: string): number | undefined;
   /** The latest result of each check that has one, and that of `check-failed`. */
   results(): CheckResult[];
   findings(): Finding[];
@@ -30,6 +37,7 @@ export interface HealthMonitor {
 
 export function createHealthMonitor(clock: Clock, checks: readonly HealthCheck[]): HealthMonitor {
   const runners = checks.map((check) => new CheckRunner(clock, check));
+  const runnerOf = (name: string) => runners.find(({ check }) => check.name === name);
 
   function results(): CheckResult[] {
     const isExplained = runners.some(
@@ -46,6 +54,8 @@ export function createHealthMonitor(clock: Clock, checks: readonly HealthCheck[]
     async refresh(which) {
       await Promise.all(runners.map((runner) => runner.refresh(which)));
     },
+    expire: (check) => runnerOf(check)?.expire(),
+    ageMsOf: (check) => runnerOf(check)?.ageMs(),
     results,
     findings: () =>
       results()
@@ -81,6 +91,7 @@ class CheckRunner {
   readonly #clock: Clock;
   #inFlight: Run | null = null;
   #dueMs = Number.NEGATIVE_INFINITY;
+  #latest: { readonly startedMs: number; readonly tookMs: number } | null = null;
   #firstFailed: Moment | null = null;
   #firstSeen = new Map<string, Moment>();
 
@@ -98,6 +109,17 @@ class CheckRunner {
     await this.#inFlight?.done;
   }
 
+  expire(): void {
+    if (this.#latest === null) return;
+    const { startedMs, tookMs } = this.#latest;
+    if (this.#clock.monotonic() - startedMs >= Math.max(freshMsMin, tookMs * freshTimes))
+      this.#dueMs = Number.NEGATIVE_INFINITY;
+  }
+
+  ageMs(): number | undefined {
+    return this.#latest === null ? undefined : this.#clock.monotonic() - this.#latest.startedMs;
+  }
+
   async #run(startedMs: number, end: () => void): Promise<void> {
     const timeout = new AbortController();
     const { timeoutMs = checkTimeoutMs } = this.check;
@@ -113,6 +135,7 @@ class CheckRunner {
     end();
     if (this.#inFlight?.startedMs !== startedMs) return;
     this.#inFlight = null;
+    this.#latest = { startedMs, tookMs: this.#clock.monotonic() - startedMs };
     // A check that stopped at the signal may have missed problems, so a late result does not count.
     if (!timeout.signal.aborted) {
       if (outcome.status === "fulfilled") this.#accept(outcome.value);

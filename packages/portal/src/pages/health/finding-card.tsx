@@ -6,6 +6,7 @@ import { ArrowRight, BellOff } from "lucide-react";
 import type { ReactNode } from "react";
 import { Link } from "react-router";
 import { consolePart } from "../../api/console.ts";
+import { useNow } from "../../components/clock.ts";
 import { useFormats } from "../../components/values.tsx";
 import { returnPath } from "../account/return-path.ts";
 import { useText } from "./messages.ts";
@@ -21,8 +22,14 @@ interface FindingCardProps {
 export function FindingCard({ finding, title, onMute }: FindingCardProps): ReactNode {
   const t = useText();
   const { check, severity, object, message, remedy, page, since, registry, mute } = finding;
-  const time = useFormats().dateTime(new Date(since));
-  const facts = [check, t("since", { time }), ...(registry ? [t("registry", { registry })] : [])];
+  const { dateTime, relative } = useFormats();
+  const now = useNow();
+  const facts = [
+    check,
+    t("since", { time: dateTime(new Date(since)) }),
+    finding.checked && t("lastChecked", { time: relative(new Date(finding.checked), now) }),
+    registry && t("registry", { registry }),
+  ].filter(Boolean);
   return (
     <Paper component="article" withBorder p="md" aria-label={`${title}: ${object}`}>
       <Stack gap={6} className="wrap-anywhere">

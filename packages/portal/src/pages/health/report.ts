@@ -9,17 +9,17 @@ import { useSession } from "../../api/session.ts";
 
 export const healthLink = "/admin/health";
 
-/** Most checks run once a minute. */
-const pollMs = 60_000;
+/** Most checks run once a minute, but a read runs those with findings again. */
+const pollMs = { ok: 60_000, warning: 15_000, error: 15_000 };
 
 /** Sends no request unless the user is an administrator. */
 export function useHealthReport(): UseQueryResult<ApiHealthReport> {
   const { isAdmin } = useSession();
-  return useQuery({
+  return useQuery<ApiHealthReport>({
     // With this key, a user who loses the role also loses the cached report.
     queryKey: [keyOf("GET /system/health"), isAdmin],
     enabled: isAdmin && remotePd === undefined,
-    refetchInterval: ({ state }) => !isRejected(state.error) && pollMs,
+    refetchInterval: ({ state }) => !isRejected(state.error) && pollMs[state.data?.status ?? "ok"],
     queryFn: ({ signal }) => send("GET /system/health", { headers: noSessionRenewal, signal }),
   });
 }

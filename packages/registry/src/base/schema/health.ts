@@ -36,6 +36,8 @@ const findingSchema = {
     /** A path in the portal. */
     page: text,
     since: time,
+    /** When its check last ran. Absent if only another registry can run that. */
+    checked: time,
     /** The registry that has the problem, if several can share the store. */
     registry: text,
     mute: muteSchema,

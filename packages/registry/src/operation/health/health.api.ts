@@ -37,7 +37,7 @@ export const healthRoutes = [
       reply: healthReportSchema,
     },
     async handle(_context, { query }, health: RegistryHealth) {
-      const { findings, mutes } = await health.report(query.refresh === true ? "all" : "due");
+      const { findings, mutes } = await health.report(query.refresh === true ? "all" : "found");
       const body: ApiHealthReport = {
         status: statusOf(findings.filter((finding) => finding.mute === null)),
         findings: findings.map(apiFinding),
@@ -116,6 +116,7 @@ function apiFinding(finding: ReportedFinding): ApiHealthFinding {
     message,
     remedy,
     since: isoTime(finding.sinceMs),
+    ...(finding.checkedMs !== undefined && { checked: isoTime(finding.checkedMs) }),
     ...(page !== undefined && { page }),
     ...(registry !== undefined && { registry }),
     ...(finding.mute !== null && { mute: apiMute(finding.mute) }),

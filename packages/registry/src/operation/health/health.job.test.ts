@@ -42,7 +42,7 @@ function check(name: string, body: (scene: ReturnType<typeof createScene>) => Pr
   test(name, () => withMeta({}, (meta) => body(createScene(meta))));
 }
 
-async function shown(health: RegistryHealth, which: "all" | "due" = "all") {
+async function shown(health: RegistryHealth, which: "all" | "due" | "found" = "all") {
   const { findings } = await health.report(which);
   return findings.filter(({ mute }) => !mute).map((it) => `${it.check}@${it.registry ?? "all"}`);
 }
@@ -58,6 +58,26 @@ check("any registry reports all findings, and each change is announced once", as
   const events = ["delete backup", "delete disk", "warn backup", "warn disk"];
   assert.deepEqual((await scene.announced()).sort(), events);
   assert.deepEqual(await scene.read(listCheckRecords), []);
+});
+
+check("a reader sees a fix before the check is due, on any registry", async (scene) => {
+  const [a, b] = [scene.start("a"), scene.start("b")];
+  await shown(b);
+  scene.faults.set("backup", "error").set("a", "error");
+  const checkedMs = scene.clock.now();
+  await shown(a);
+  await shown(b, "due");
+  scene.faults.clear();
+  await scene.clock.sleep(1_000);
+  const { findings } = await a.report("found");
+  assert.deepEqual(
+    findings.map((each) => each.checkedMs),
+    [checkedMs, checkedMs],
+  );
+  await scene.clock.sleep(5_000);
+  assert.deepEqual(await shown(a, "due"), ["backup@all", "disk@a"]);
+  assert.deepEqual(await shown(b, "found"), ["disk@a"]);
+  assert.deepEqual(await shown(a, "found"), []);
 });
 
 check("a registry's findings survive its restart, and end after it is gone", async (scene) => {

@@ -50,6 +50,8 @@ export interface HealthOptions {
 export interface ReportedFinding extends Finding {
   readonly registry: string | undefined;
   readonly mute: Mute | null;
+  /** When its check last ran. Undefined for a finding that only another registry can check. */
+  readonly checkedMs: number | undefined;
 }
 
 export interface HealthReport {
@@ -64,6 +66,10 @@ interface Seen {
 }
 
 const idOf = ({ instance, check }: CheckRecord): string => `${instance} ${check}`;
+
+/** Returns the check whose run confirms or clears the finding. */
+const checkBehind = ({ check, object }: Finding): string =>
+  check === checkFailed.name ? object : check;
 
 export class RegistryHealth {
   readonly checkNames: readonly string[];
@@ -89,10 +95,17 @@ export class RegistryHealth {
     this.titles = Object.fromEntries(checks.map(({ name, title = name }) => [name, title]));
   }
 
-  /** Never rejects, and responds in time even if the store does not. */
-  async report(which: "all" | "due"): Promise<HealthReport> {
+  /**
+   * Never rejects, and responds in time even if the store does not. `found` runs the checks that are due and
+   * those with findings, because the reader may just have fixed a cause.
+   */
+  async report(which: "all" | "due" | "found"): Promise<HealthReport> {
     const { clock, log } = this.#env;
-    await this.#monitor.refresh(which);
+    if (which === "found") {
+      const found = this.#combine(this.#monitor.results()).flatMap(({ findings }) => findings);
+      for (const name of new Set(found.map(checkBehind))) this.#monitor.expire(name);
+    }
+    await this.#monitor.refresh(which === "all" ? "all" : "due");
     const timeout = new AbortController();
     const timer = clock.timer(storeTimeoutMs, () => timeout.abort(new Error("timed out")));
     try {
@@ -103,8 +116,13 @@ export class RegistryHealth {
     }
     timer.cancel();
     const mutes = this.#mutes;
-    const findings = this.#combine(this.#monitor.results()).flatMap(({ findings, registry }) =>
-      findings.map((each) => ({ ...each, registry, mute: findMute(each, mutes, clock.now()) })),
+    const findings = this.#combine(this.#monitor.results()).flatMap((record) =>
+      record.findings.map((each) => ({
+        ...each,
+        registry: record.registry,
+        mute: findMute(each, mutes, clock.now()),
+        checkedMs: this.#checkedMs(record, each),
+      })),
     );
     this.#publish(findings.filter(({ mute }) => mute === null));
     return { findings: findings.sort(compareFindings), mutes };
@@ -113,6 +131,12 @@ export class RegistryHealth {
   /** Uses the mutes that were last read, so it works without the store. */
   isMuted(finding: Finding): boolean {
     return findMute(finding, this.#mutes, this.#env.clock.now()) !== null;
+  }
+
+  #checkedMs({ instance }: CheckRecord, finding: Finding): number | undefined {
+    if (instance !== everyInstance && instance !== this.#options.instance) return undefined;
+    const ageMs = this.#monitor.ageMsOf(checkBehind(finding));
+    return ageMs === undefined ? undefined : Math.round(this.#env.clock.now() - ageMs);
   }
 
   /** Returns the records as they should be. One without findings should be deleted. */
