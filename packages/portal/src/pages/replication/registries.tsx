@@ -92,7 +92,7 @@ export function RegistriesPage(): ReactNode {
     <>
       <PageHeader
         title={t("registries")}
-        description={t("registriesHint")}
+        description={`${t("registriesHint")} ${t("statusHint")}`}
         actions={
           <Button leftSection={<Plus size={16} />} onClick={() => setCreating(true)}>
             {t("newRegistry")}

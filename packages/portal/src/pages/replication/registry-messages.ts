@@ -17,6 +17,7 @@ export const { useText: useRegistryText } = defineMessages(
     noRegistries: "No registries yet",
     noRegistriesHint:
       "Add another Sampan, Harbor, Docker Hub or any OCI registry to replicate or cache its images.",
+    statusHint: "The status is checked every five minutes, and by each test.",
     healthy: "Healthy",
     unhealthy: "Unhealthy",
     unverified: "Certificate not verified",
@@ -67,6 +68,7 @@ export const { useText: useRegistryText } = defineMessages(
     noRegistries: "暂无目标仓库",
     noRegistriesHint:
       "添加另一个 Sampan、Harbor、Docker Hub 或任意 OCI 仓库，即可复制或缓存其镜像。",
+    statusHint: "状态每五分钟检查一次，每次测试时也会更新。",
     healthy: "健康",
     unhealthy: "不健康",
     unverified: "未验证证书",

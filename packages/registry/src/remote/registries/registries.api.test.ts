@@ -114,6 +114,22 @@ check("a kept secret goes to no other address than its own", ({ call }) =>
   ),
 );
 
+check("a ping with the stored login sets the registry's status", ({ call }) =>
+  withOther(async (other) => {
+    const body = { name: "other", type: "docker-registry", url: other.url, credential };
+    await call(`POST ${registries}`, { body });
+    const statusAfterPing = async (more: object = {}) => {
+      await call(`POST ${registries}/ping`, { body: { id: 1, ...more } });
+      return (await call(`GET ${registries}/1`)).json.status;
+    };
+    assert.equal(await statusAfterPing({ access_secret: "mistyped" }), "healthy");
+    other.state = "broken";
+    assert.equal(await statusAfterPing(), "unhealthy");
+    other.state = "guarded";
+    assert.equal(await statusAfterPing({ access_secret: "*****" }), "healthy");
+  }),
+);
+
 check("a ping tells whether something answers, and nothing of what it says", ({ call }) =>
   withOther(async (other) => {
     const ping = async (more: object = {}) => {

@@ -61,6 +61,7 @@ import {
   deleteRemoteRegistry,
   findRemoteRegistry,
   listRemoteRegistries,
+  noteRemoteHealth,
   type PingedFields,
   type RegistryUse,
   type RemoteRegistry,
@@ -142,6 +143,7 @@ export const registryRoutes = [
     schema: { body: registryPingSchema },
     /**
      * A stored registry is pinged at its stored URL, with the request's credentials or else its own.
+     * With its own, the result becomes its status.
      */
     async handle(context, request) {
       const { id = null, type, ...said } = request.body;
@@ -151,8 +153,14 @@ export const registryRoutes = [
       const { credential_type, access_key, access_secret } = said;
       const login = { credential_type, access_key, access_secret };
       const { registry, draft } = found.value;
-      const answer = await pingDraft(context, changeDraft(draft, login));
-      if (answer.status === 200) loginBackoffOf(context.env.clock, registry)?.reset();
+      const tested = changeDraft(draft, login);
+      const answer = await pingDraft(context, tested);
+      const isHealthy = answer.status === 200;
+      if (isHealthy) loginBackoffOf(context.env.clock, registry)?.reset();
+      // If the write fails, the periodic check stores the change.
+      const isStoredLogin = tested.user === draft.user && tested.secret === draft.secret;
+      if (isStoredLogin && isHealthy !== registry.isHealthy)
+        await noteRemoteHealth(context.store, registry, isHealthy);
       return answer;
     },
   }),

@@ -5,7 +5,7 @@ import type { ApiScanner } from "@sampan/registry/schema";
 import { useQuery } from "@tanstack/react-query";
 import { Plus } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { send } from "../../../api/client.ts";
+import { noSessionRenewal, send } from "../../../api/client.ts";
 import { useAction, usePage } from "../../../api/queries.ts";
 import { type Column, DataTable } from "../../../components/data-table.tsx";
 import { ConfirmDialog } from "../../../components/dialogs.tsx";
@@ -117,21 +117,30 @@ export function ScannersPage(): ReactNode {
 }
 
 /** The list omits the health of external scanners, because it would wait for each adapter. */
+const healthPollMs = 30_000;
+
 function Health({ scanner }: { scanner: ApiScanner }): ReactNode {
   const t = useAdminText();
   const common = useCommonText();
   const { uuid, disabled, update_time: updated } = scanner;
   const checked = useQuery({
     queryKey: ["scanner-health", uuid, updated],
-    queryFn: ({ signal }) => send("GET /scanners/:scanner", { params: { scanner: uuid }, signal }),
+    queryFn: ({ signal }) =>
+      send("GET /scanners/:scanner", {
+        params: { scanner: uuid },
+        headers: noSessionRenewal,
+        signal,
+      }),
     // "static" skips the reload after an action, which would ask for a scanner that was just deleted.
     staleTime: "static",
+    refetchInterval: healthPollMs,
     gcTime: 0,
     enabled: !disabled,
   });
   if (disabled) return <Badge color="gray">{common("disabled")}</Badge>;
   if (checked.isPending) return <Loader size="xs" role="status" aria-label={common("loading")} />;
-  if (checked.data?.health !== "healthy") return <Badge color="red">{t("unhealthy")}</Badge>;
+  if (checked.isError) return <Badge color="gray">{common("Unknown")}</Badge>;
+  if (checked.data.health !== "healthy") return <Badge color="red">{t("unhealthy")}</Badge>;
   return (
     <Group gap="xs">
       <Badge color="green">{t("healthy")}</Badge>
