@@ -36,7 +36,8 @@ const reasons: Readonly<Record<RollOutReason, string>> = {
   "cache-full": "its disk has no room for the cache",
   stalled: "it has received nothing for ten seconds or more",
   disconnected: "it lost its connection during the pull",
-  "client-stopped": "its container runtime stopped the pull",
+  "client-stopped": "its container runtime or another client stopped the pull",
+  "preheat-stopped": "the preheat was stopped or timed out",
   refused: "the origin refused a layer",
   corrupt: "a layer did not match its digest",
   unavailable: "neither its peers nor the origin supplied a layer",
@@ -45,6 +46,10 @@ const reasons: Readonly<Record<RollOutReason, string>> = {
   lazy: "it reads the layers on demand",
   preheated: "it is preheated",
 };
+
+function originOf({ from_origin, from_origin_incomplete }: ApiRollOut["bytes"]): string {
+  return from_origin_incomplete ? "unknown" : formatBytes(from_origin);
+}
 
 export const rollOutsVerb: Verb = verb<Options>({
   name: "roll-outs",
@@ -189,7 +194,7 @@ const rollOutRows: Rows<ApiRollOut> = {
     DONE: ({ counts }) => counts && `${counts.done}/${nodesOf(counts)}`,
     PULLING: ({ counts }) => counts?.pulling,
     FAILED: ({ counts }) => counts?.failed,
-    ORIGIN: ({ bytes }) => bytes && formatBytes(bytes.from_origin),
+    ORIGIN: ({ bytes }) => bytes && originOf(bytes),
     STARTED: ({ start_time }) => wholeSeconds(start_time),
   },
   name: ({ id }) => id,
@@ -247,7 +252,7 @@ async function showLatest(
       "median pull": median > 0 ? `${median.toFixed(1)} s` : undefined,
       "from peers": formatBytes(bytes.from_peers),
       "from supernodes": formatBytes(bytes.from_supernode),
-      "from the origin": formatBytes(bytes.from_origin),
+      "from the origin": originOf(bytes),
       "saved by deltas": bytes.saved_by_deltas ? formatBytes(bytes.saved_by_deltas) : undefined,
       "earlier roll-outs": others.join(" "),
     },

@@ -19,6 +19,8 @@ const firstVersions = {
   running: 7,
   /** Agents take and confirm the lists of blocked images. */
   blocks: 7,
+  /** `pull-report` can have the cause `preheat-stopped`. */
+  "stopped-preheats": 7,
 } as const;
 
 /** The compression formats for pieces, best first. A node of release 0.6.0 may have only Brotli. */

@@ -38,6 +38,7 @@ export const pullCauses = [
   "had-layers",
   "lazy",
   "preheated",
+  "preheat-stopped",
 ] as const;
 export type PullCause = (typeof pullCauses)[number];
 

@@ -190,6 +190,7 @@ test("a visitor sees no tag, no departed node, and no repository that /swarms ha
       connectedNodes: 0,
       receivedBytes: { fromPeers: 0, fromSupernode: 0, fromSource: 0 },
       readBytes: 0,
+      hasMissedReads: false,
       savedBytes: 0,
     }),
   );

@@ -99,6 +99,7 @@ function formatRollOut(rollOut: RollOutSummary): ApiRollOut {
       from_peers: fromPeers,
       from_supernode: fromSupernode,
       from_origin: rollOut.readBytes + fromSource,
+      ...(rollOut.hasMissedReads && { from_origin_incomplete: true }),
       direct: fromSource,
       saved_by_deltas: rollOut.savedBytes,
     },

@@ -81,6 +81,7 @@ export class PullReporter {
       const saved = link.supports("deltas") && {
         saved: { total: savedBytes, added: savedBytes - (earlier?.savedBytes ?? 0) },
       };
+      const isUnknown = cause === "preheat-stopped" && !link.supports("stopped-preheats");
       link.send({
         type: "pull-report",
         image,
@@ -90,6 +91,7 @@ export class PullReporter {
         added,
         ...progress,
         ...saved,
+        cause: isUnknown ? "client-stopped" : cause,
       });
     }
     return isCurrent;

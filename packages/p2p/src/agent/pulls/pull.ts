@@ -283,7 +283,10 @@ export class Pull {
 
   #end(state: PullState, cause: PullCause): void {
     this.state = state;
-    this.#cause = state === "done" && this.#isPreheat ? "preheated" : cause;
+    this.#cause = cause;
+    if (!this.#isPreheat) return;
+    if (state === "done") this.#cause = "preheated";
+    else if (cause === "client-stopped") this.#cause = "preheat-stopped";
   }
 
   #mainWait(): PullCause {

@@ -178,6 +178,35 @@ scenario(
   },
 );
 
+scenario(
+  "after a supernode's restart, the origin's share of earlier pulls is unknown",
+  async (s) => {
+    const hasMissed = ({ supernode }: Scene["supernode"]) =>
+      supernode.rollOuts?.list()[0]?.hasMissedReads;
+    await pull(s.a, "v1", v1);
+    await s.clock.sleep(5_000);
+    equal(hasMissed(s.supernode), false);
+    await s.supernode.stop();
+    const restarted = s.cluster.supernode();
+    await s.clock.sleep(40_000);
+    equal(hasMissed(restarted), true);
+  },
+);
+
+scenario("a stopped preheat is not blamed on the container runtime", async (s) => {
+  s.cluster.limitSource(10, ({ end }) => end > 100_000);
+  const image = { registry: "registry.example", repository, reference: "v1", credential: "" };
+  const { preheat } = s.supernode.supernode;
+  const job = preheat.start({
+    content: { type: "image", ...image, platforms: [] },
+    scope: { type: "all" },
+  });
+  await s.clock.sleep(3_000);
+  ok(job.ok && preheat.cancel(job.value));
+  await s.clock.sleep(5_000);
+  deepEqual(seen(s.supernode), ["v1: a failed preheat-stopped, b failed preheat-stopped"]);
+});
+
 scenario("a preheat is a roll-out of its tag, which a later pull continues", async (s) => {
   const image = { registry: "registry.example", repository, reference: "v1", credential: "" };
   const content = { type: "image", ...image, platforms: [] } as const;

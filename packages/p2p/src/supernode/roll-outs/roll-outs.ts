@@ -56,6 +56,9 @@ interface RollOut {
   readonly rows: NodeRows;
   readonly receivedBytes: ByteCounts;
   readonly origin: OriginShare;
+  /** True once a node has begun a pull. Until then, reports are of pulls that precede this record. */
+  hasSeenBegin: boolean;
+  hasMissedReads: boolean;
   savedBytes: number;
   size: number;
   startMs: number;
@@ -78,12 +81,14 @@ export class RollOuts implements RollOutReader {
   readonly #names = new NodeNames();
   readonly #origins: OriginShares;
   readonly #swarmNames = new BoundedCache<string, true>({ max: swarmNamesMax });
+  readonly #startedAt: number;
   #rowCount = 0;
 
   constructor(clock: Clock, deps: RollOutsDeps, limits = defaultLimits) {
     this.#clock = clock;
     this.#deps = deps;
     this.#limits = limits;
+    this.#startedAt = clock.monotonic();
     this.#origins = new OriginShares(clock);
   }
 
@@ -99,6 +104,7 @@ export class RollOuts implements RollOutReader {
     if (message.type === "pull-report") this.#record(link, rollOut, message);
     else {
       rollOut.updateMs = this.#nowOf(rollOut);
+      rollOut.hasSeenBegin = true;
       this.#origins.claim(rollOut.origin, message.blobs);
     }
     this.#trim();
@@ -199,6 +205,8 @@ export class RollOuts implements RollOutReader {
       rows: new NodeRows(),
       receivedBytes: noBytes(),
       origin: { readBytes: 0 },
+      hasSeenBegin: false,
+      hasMissedReads: false,
       savedBytes: 0,
       size: 0,
       startMs: 0,
@@ -228,6 +236,8 @@ export class RollOuts implements RollOutReader {
     const isNew = (earlier === null || isUnreported(earlier)) && this.#rowOf(link, rollOut);
     addBytes(rollOut.receivedBytes, isNew ? report.total : report.added);
     rollOut.savedBytes += report.saved?.[isNew ? "total" : "added"] ?? 0;
+    const isEarlier = !rollOut.hasSeenBegin || rollOut.createdAt + startMs < this.#startedAt;
+    rollOut.hasMissedReads ||= isEarlier && report.total.fromPeers + report.total.fromSupernode > 0;
   }
 
   #correct(link: Link, rollOut: RollOut, before: StoredImages | null = null): void {
@@ -322,6 +332,7 @@ export class RollOuts implements RollOutReader {
       receivedBytes: { ...rollOut.receivedBytes },
       savedBytes: rollOut.savedBytes,
       readBytes: rollOut.origin.readBytes,
+      hasMissedReads: rollOut.hasMissedReads,
     };
   }
 }

@@ -21,6 +21,8 @@ export interface RollOutSummary extends ImageName {
   readonly savedBytes: number;
   /** What this supernode has read from the origin. */
   readonly readBytes: number;
+  /** True if nodes used the swarm before this record began, so that `readBytes` may be too low. */
+  readonly hasMissedReads: boolean;
 }
 
 export interface RollOutNode {

@@ -69,7 +69,11 @@ export function RollOutsPage(): ReactNode {
       title: t("fromOrigin"),
       align: "right",
       visibleFrom: "lg",
-      cell: (row) => <span className="nowrap">{bytes(row.bytes.from_origin)}</span>,
+      cell: (row) => (
+        <span className="nowrap">
+          {row.bytes.from_origin_incomplete ? t("unknown") : bytes(row.bytes.from_origin)}
+        </span>
+      ),
     },
     {
       title: t("lastActivity"),

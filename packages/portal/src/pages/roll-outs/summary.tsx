@@ -61,11 +61,15 @@ export function Bytes({ rollOut }: RollOutProps): ReactNode {
         value={exact(from_supernode)}
         hint={share(from_supernode)}
       />
-      <Stat
-        label={t("fromOrigin")}
-        value={exact(from_origin)}
-        hint={rollOut.size > 0 && t(direct > 0 ? "direct" : "copies", copies)}
-      />
+      {rollOut.bytes.from_origin_incomplete ? (
+        <Stat label={t("fromOrigin")} value={t("unknown")} hint={t("originMissed")} />
+      ) : (
+        <Stat
+          label={t("fromOrigin")}
+          value={exact(from_origin)}
+          hint={rollOut.size > 0 && t(direct > 0 ? "direct" : "copies", copies)}
+        />
+      )}
       {saved > 0 && (
         <Stat
           label={t("savedByDeltas")}

@@ -36,6 +36,8 @@ export const rollOutReasons = [
   "disconnected",
   /** Failed: the container runtime closed its requests, or did not request the remaining layers. */
   "client-stopped",
+  /** Failed: a preheat was stopped or timed out before the node had the image. */
+  "preheat-stopped",
   /** Failed: the origin refused a layer. */
   "refused",
   /** Failed: a layer did not match its digest. */
@@ -74,6 +76,8 @@ const bytesSchema = {
     from_supernode: integer,
     /** What the origin sent, to supernodes and to agents. It overlaps with `from_supernode`. */
     from_origin: integer,
+    /** Present if the supernode missed a part of the roll-out, so that `from_origin` may be too low. */
+    from_origin_incomplete: { type: "boolean" },
     /** The part of `from_origin` that agents read themselves. */
     direct: integer,
     /** The size of the layers that nodes rebuilt, less that of their deltas. Supernodes of 0.6.0 omit it. */
