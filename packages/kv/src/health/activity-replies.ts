@@ -44,6 +44,8 @@ export interface HeatRange {
   region_ids: number[];
   more_regions: boolean;
   leader_stores: number[];
+  keyspaces?: { id: number; name: string; raw: boolean }[];
+  more_keyspaces?: boolean;
 }
 
 export interface HeatMapReply {

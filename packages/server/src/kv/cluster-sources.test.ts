@@ -8,6 +8,17 @@ import type { StateReader } from "@sampan/kv/health";
 import { createPlacementDriver } from "@sampan/kv/pd";
 import { createClusterSources } from "./cluster-sources.ts";
 
+const storeOf = (id: bigint, state: StoreHealth["state"], isReachable: boolean): StoreHealth => ({
+  ...{ id, state, address: "", version: "", labels: [], lastHeartbeatMs: null },
+  ...{ regions: 0, leaders: 0, disk: null, details: { bytes: 0, isEvicted: false, isReachable } },
+});
+const healthOf = (stores: readonly StoreHealth[]) => async () => ({
+  clusterId: 1n,
+  members: [],
+  regions: { count: 0, withoutQuorum: 0, isComplete: true },
+  stores,
+});
+
 const sourcesOf = (callApi: StateReader["callApi"], hideKeys = false) =>
   createClusterSources(
     { callApi, health: () => Promise.reject(new Error("timed out")) },
@@ -22,7 +33,8 @@ test("a store is drained through PD's API, and keys can be hidden", async () => 
       engine: createMemoryEngine(env, {}),
       clientUrls: [],
     });
-    const { store } = sourcesOf(pd.page);
+    const health = healthOf([storeOf(1n, "up", true), storeOf(2n, "up", true)]);
+    const { store } = createClusterSources({ callApi: pd.page, health });
     await pd.register({ id: 1, address: "s:1", statusAddress: "", labels: {} });
     const key = Buffer.from("secret");
     const region = (id: number, startKey: Buffer, endKey: Buffer | null) => {
@@ -72,22 +84,31 @@ test("a store is drained through PD's API, and keys can be hidden", async () => 
 });
 
 test("a store that is being drained counts as up while it responds", async () => {
-  const storeOf = (id: bigint, state: StoreHealth["state"], isReachable: boolean): StoreHealth => ({
-    ...{ id, state, address: "", version: "", labels: [], lastHeartbeatMs: null },
-    ...{ regions: 0, leaders: 0, disk: null, details: { bytes: 0, isEvicted: false, isReachable } },
-  });
   const stores = [
     storeOf(1n, "up", true),
     storeOf(2n, "offline", true),
     storeOf(3n, "offline", false),
     storeOf(4n, "disconnected", false),
   ];
-  const regions = { count: 0, withoutQuorum: 0, isComplete: true };
   const { kv } = createClusterSources({
     callApi: async () => null,
-    health: async () => ({ clusterId: 1n, members: [], regions, stores }),
+    health: healthOf(stores),
   });
   assert.equal((await kv.read()).status.cluster?.stores_up, 2);
+});
+
+test("the leaders cannot be moved off the last store that can have them", async () => {
+  const stores = [
+    storeOf(1n, "up", true),
+    storeOf(2n, "offline", true),
+    storeOf(3n, "disconnected", false),
+    { ...storeOf(4n, "up", true), details: { bytes: 0, isEvicted: true, isReachable: true } },
+  ];
+  const callApi = async () => ({ status: 200, body: "null" });
+  const { store } = createClusterSources({ callApi, health: healthOf(stores) });
+  const last = await store.setEvicted(1, true);
+  assert.equal(!last.ok && last.error.kind, "refused");
+  assert.ok((await store.setEvicted(4, true)).ok);
 });
 
 test("an older or upstream PD is unsupported, and one that is down is unavailable", async () => {

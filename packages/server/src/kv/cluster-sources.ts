@@ -1,6 +1,6 @@
 // Reports a cluster to the management API, for a registry and for the pages of a lone PD or store.
 
-import { err, errorMessage, ok } from "@sampan/env";
+import { err, errorMessage, ok, type Result } from "@sampan/env";
 import type { HistoryView } from "@sampan/env/history";
 import type { ClusterHealth, StoreHealth } from "@sampan/kv/client";
 import type { HeatMapReply, MovesReply, RestoreTimesReply, StateReader } from "@sampan/kv/health";
@@ -67,8 +67,12 @@ export function createClusterSources(
         ? change(reader, "DELETE", `store/${id}`)
         : change(reader, "POST", `store/${id}/state?state=Up`),
     async setEvicted(id, isEvicted) {
-      if (isEvicted)
+      if (isEvicted) {
+        // PD accepts an eviction that cannot finish, because tools evict any store before a restart.
+        const check = await kv.read().then(({ stores }) => checkEviction(stores, id), unavailable);
+        if (!check.ok) return check;
         return await change(reader, "POST", "schedulers", { name: evictLeader, store_id: id });
+      }
       const ended = await change(reader, "DELETE", `schedulers/${evictLeader}-${id}`);
       if (ended.ok || ended.error.kind !== "not-found") return ended;
       // If the store exists, it was not evicted.
@@ -124,6 +128,16 @@ function unavailable(error: unknown) {
 /** A store that is being drained is `offline` whether or not it runs, so its heartbeats decide. */
 function isUp({ reachable, state }: ApiKvStore): boolean {
   return reachable ?? state === "up";
+}
+
+function checkEviction(stores: readonly ApiKvStore[], id: number): Result<null, StoreFailure> {
+  const others = stores.filter((store) => store.id !== id);
+  const isKnown = others.length < stores.length;
+  if (!isKnown || others.some(({ evicted, state }) => state === "up" && !evicted)) return ok(null);
+  const message =
+    `cannot move the leaders off store ${id}: no other store can take them; ` +
+    "start or add a store, or allow leaders on one again";
+  return err({ kind: "refused", message });
 }
 
 function sitesOf(stores: readonly ApiKvStore[]): ApiKvSite[] {

@@ -16,6 +16,7 @@ import { factsKey, heatPrefix, readRecords, recordKey } from "../records.ts";
 import { page } from "../testing/page.ts";
 import { chain, region } from "../testing/pd-world.ts";
 import { columnBytesMax, HeatColumns } from "./heat-columns.ts";
+import { keyspacesOfRanges } from "./range-keyspaces.ts";
 import { readableKey } from "./readable-key.ts";
 
 const disk = { capacity: 1n << 40n, available: 1n << 39n };
@@ -224,6 +225,11 @@ scenario("a store's move has a time left only once it makes progress", 3, async 
     ["1 evicting 20", "3 removing 10", "4 filling 6"],
   );
   assert.ok(Math.abs((found[1]?.seconds_left ?? 0) - 20) <= 5, `${found[1]?.seconds_left}`);
+  assert.equal(found[0]?.stores_needed, undefined);
+  for (const store_id of [2, 4])
+    await cluster.call("POST schedulers", { name: "evict-leader-scheduler", store_id });
+  assert.equal((await moves())[0]?.stores_needed, 1);
+  for (const id of [2, 4]) await cluster.call(`DELETE schedulers/evict-leader-scheduler-${id}`);
 
   cluster.up.delete(2);
   cluster.up.delete(3);
@@ -279,6 +285,24 @@ scenario("a key has the name of its keyspace, if PD knows it", 1, async (cluster
       { text: "a", keyspace_id: 7, raw: true },
       { text: "b", keyspace_id: 0, keyspace: "DEFAULT" },
     ],
+  );
+  assert.deepEqual((await heatOf(cluster)).ranges[0]?.keyspaces, [
+    { id: 0, name: "DEFAULT", raw: true },
+  ]);
+});
+
+test("a range lists the parts of keyspaces that it overlaps, up to a limit", () => {
+  const keyspaces = [..."abcdefgh"].map((name, id) => ({ id, name }));
+  const starts = ["r\0\0\x07k", "x\0\0\x01", "x\0\0\x01k", "x\0\0\x03k"].map((key) =>
+    Buffer.from(encodeRegionKey("memcomparable", Buffer.from(key, "latin1"))),
+  );
+  assert.deepEqual(
+    keyspacesOfRanges([Buffer.alloc(0), ...starts], keyspaces).map(
+      ({ keyspaces, more_keyspaces }) =>
+        keyspaces.map(({ name, raw }) => (raw ? name.toUpperCase() : name)).join("") +
+        (more_keyspaces ? "+" : ""),
+    ),
+    ["ABCDEF+", "Ha", "b", "bcd", "defgh"],
   );
 });
 

@@ -14,6 +14,7 @@ import { Pacer } from "../pacer.ts";
 import type { Regions } from "../regions.ts";
 import { groupRanges, joinAxes, spread, sumGroups } from "./heat.core.ts";
 import { type Column, type HeatColumns, heatSpans, rangesMax } from "./heat-columns.ts";
+import { keyspacesOfRanges } from "./range-keyspaces.ts";
 import { type KeyFormat, readableKey } from "./readable-key.ts";
 
 const hottestMax = 10;
@@ -55,12 +56,17 @@ export async function readHeatMap(
     columns.push(column === null ? [] : sumGroups(ratesOf(column), starts).map(rounded)),
   );
   const keys = starts.map((at) => Buffer.from(fine[at] ?? "", "latin1"));
+  const overlaps =
+    deps.format.apiVersion === "v2" ? keyspacesOfRanges(keys, deps.keyspaces.list(0, 0)) : [];
   return {
     figure,
     span,
     start_time: new Date(first * stepMs).toISOString(),
     step_seconds: stepMs / 1_000,
-    ranges: keys.map((key, at) => describeRange(deps, key, keys[at + 1] ?? null)),
+    ranges: keys.map((key, at) => ({
+      ...describeRange(deps, key, keys[at + 1] ?? null),
+      ...overlaps[at],
+    })),
     columns,
     hottest: hottestOf(columns.filter((column) => column.length > 0)),
   };

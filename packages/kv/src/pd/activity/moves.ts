@@ -91,8 +91,12 @@ export class Moves {
       const move = { store_id, left: peers, bytes_left: bytesOn(store_id) };
       return { ...move, kind: "removing", ...(needed > 0 && { stores_needed: needed }) };
     }
-    if (leaders > 0 && stores.evicted().includes(BigInt(store_id)))
-      return { store_id, kind: "evicting", left: leaders };
+    if (leaders > 0 && stores.evicted().includes(BigInt(store_id))) {
+      const hasTarget = staying.some(
+        (each) => each.id !== store_id && !each.isEvicted && each.peers > 0,
+      );
+      return { store_id, kind: "evicting", left: leaders, ...(!hasTarget && { stores_needed: 1 }) };
+    }
     if (!store.isUp) return null;
     // Each site usually holds its own copy, so a store gets its regions from the others in its site.
     const site = staying.filter(({ labels }) => labels.get("zone") === store.labels.get("zone"));

@@ -5,8 +5,8 @@ import type { ApiHealthFinding, HistoryPart } from "@sampan/registry/schema";
 /** What a part's own status shows. `silent` means that it could not be read. */
 export type PartState = "ok" | "warning" | "error" | "absent" | "silent";
 
-export interface Condition {
-  readonly state: PartState;
+export interface Condition<State> {
+  readonly state: State | "warning" | "error";
   /** The part's findings that are not muted, errors first. */
   readonly findings: readonly ApiHealthFinding[];
 }
@@ -16,11 +16,11 @@ export function partOfCheck(check: string): HistoryPart {
   return /^(kv|store|database)-/.test(check) ? "store" : "registry";
 }
 
-export function conditionOf(
+export function conditionOf<State extends PartState>(
   part: HistoryPart,
-  own: PartState,
+  own: State,
   all: readonly ApiHealthFinding[],
-): Condition {
+): Condition<State> {
   const open = all.filter(({ check, mute }) => mute === undefined && partOfCheck(check) === part);
   const errors = open.filter(({ severity }) => severity === "error");
   const findings = [...errors, ...open.filter(({ severity }) => severity !== "error")];

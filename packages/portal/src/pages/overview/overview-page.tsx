@@ -4,8 +4,9 @@ import { Stack } from "@mantine/core";
 import type { ApiKvStatus, ApiP2pStatus } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
 import { PageHeader } from "../../components/page.tsx";
+import { useStorageAge } from "../../components/storage-age.ts";
 import { useFormats } from "../../components/values.tsx";
-import { clusterHealth } from "../store/health.ts";
+import { clusterState } from "../store/health.ts";
 import { useText } from "./messages.ts";
 import { PartCard, type Summary, usePartStatus } from "./part-card.tsx";
 
@@ -26,6 +27,7 @@ export function OverviewPage(): ReactNode {
 function RegistryCard(): ReactNode {
   const t = useText();
   const { number, bytes } = useFormats();
+  const ageOf = useStorageAge();
   return (
     <PartCard
       part="registry"
@@ -35,7 +37,7 @@ function RegistryCard(): ReactNode {
         figures: [
           [t("projects"), number(statistics.total_project_count)],
           [t("repositories"), number(statistics.total_repo_count)],
-          [t("blobs"), bytes(statistics.total_storage_consumption)],
+          [t("blobs"), bytes(statistics.total_storage_consumption), ageOf(statistics)],
         ],
       })}
       links={[
@@ -59,7 +61,7 @@ function SwarmCard(): ReactNode {
     const figures = [
       [t("connectedNodes"), number(totals.connected_nodes)],
       [t("activeDownloads"), number(totals.active_downloads)],
-      [t("fromPeers"), bytes(totals.received_bytes.from_peers)],
+      [t("fromPeers"), bytes(totals.received_bytes.from_peers), t("sinceStart")],
     ] as const;
     return { state: down > 0 ? "warning" : "ok", note, figures };
   };
@@ -76,8 +78,6 @@ function SwarmCard(): ReactNode {
   );
 }
 
-const clusterStates = { healthy: "ok", degraded: "warning", failing: "error" } as const;
-
 function StoreCard(): ReactNode {
   const t = useText();
   const { number, bytes } = useFormats();
@@ -93,7 +93,7 @@ function StoreCard(): ReactNode {
         ],
         [t("regions"), number(regions) + (isComplete ? "" : "+")],
       ] as const;
-      return { state: clusterStates[clusterHealth(cluster)], figures };
+      return { state: clusterState(cluster), figures };
     }
     if (embedded !== undefined) {
       const figures = [

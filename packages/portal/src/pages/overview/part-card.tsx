@@ -28,7 +28,7 @@ import { useText } from "./messages.ts";
 export interface Summary {
   readonly state: PartState;
   readonly note?: string | undefined;
-  readonly figures?: readonly (readonly [label: string, value: string])[];
+  readonly figures?: readonly (readonly [label: string, value: string, hint?: string])[];
 }
 
 interface PartCardProps<Status> {
@@ -122,7 +122,7 @@ export function PartCard<Status>({
 function Figures({ figures }: Required<Pick<Summary, "figures">>): ReactNode {
   return (
     <SimpleGrid component="dl" cols={3} m={0} spacing="xs">
-      {figures.map(([label, value]) => (
+      {figures.map(([label, value, hint]) => (
         <div key={label}>
           <Text component="dt" size="sm" c="dimmed">
             {label}
@@ -130,6 +130,11 @@ function Figures({ figures }: Required<Pick<Summary, "figures">>): ReactNode {
           <Text component="dd" fz={{ base: 17, sm: 22 }} fw={600}>
             {value}
           </Text>
+          {hint && (
+            <Text component="dd" size="xs" c="dimmed">
+              {hint}
+            </Text>
+          )}
         </div>
       ))}
     </SimpleGrid>

@@ -8,9 +8,9 @@ import { type Column, LocalTable } from "../../components/data-table.tsx";
 import { Section, Stat } from "../../components/page.tsx";
 import { useFormats } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
-import { clusterHealth } from "./health.ts";
+import { clusterState } from "./health.ts";
+import { HealthStat } from "./health-stat.tsx";
 import { useText } from "./messages.ts";
-import { HealthStat } from "./store-values.tsx";
 
 export function ClusterFigures({ cluster }: { readonly cluster: ApiKvCluster }): ReactNode {
   const t = useText();
@@ -25,7 +25,7 @@ export function ClusterFigures({ cluster }: { readonly cluster: ApiKvCluster }):
         </Alert>
       )}
       <SimpleGrid cols={{ base: 2, md: 4 }} className="wrap-anywhere">
-        <HealthStat health={clusterHealth(cluster)} hint={t("clusterId", { id: cluster.id })} />
+        <HealthStat own={clusterState(cluster)} hint={t("clusterId", { id: cluster.id })} />
         <Stat
           label={t("storesUp")}
           value={`${number(cluster.stores_up)} / ${number(cluster.stores)}`}

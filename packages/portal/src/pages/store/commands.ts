@@ -14,22 +14,51 @@ function addressOf(pdUrl: string): string {
   return pdUrl.replace(/^https?:\/\//, "");
 }
 
-/** The key whose keyspace a scan of the range reads. An open start is in no keyspace. */
-export function scannedKey({ start_key, end_key }: ApiKvHeatRange): ApiKvKey | undefined {
-  return start_key?.text === "" && start_key.keyspace_id === undefined ? end_key : start_key;
+/** The raw or the transactional part of a keyspace. Its name is absent if PD does not know it. */
+export interface KeyspacePart {
+  readonly id: number;
+  readonly name?: string;
+  readonly raw: boolean;
 }
 
-/** Returns null if the keys are hidden. If a key is cut, the scan covers more than the range. */
-export function scanCommand(pdUrl: string, range: ApiKvHeatRange): string | null {
-  const { start_key: start, end_key: end } = range;
-  if (start === undefined || end === undefined) return null;
-  const { keyspace_id, keyspace = "KEYSPACE", raw } = scannedKey(range) ?? start;
-  const words = ["sampan", "kv", "scan", "--pd", addressOf(pdUrl)];
-  if (keyspace_id !== undefined) words.push("--keyspace", keyspace, raw ? "--raw" : "--txn");
-  if (start.text !== "") words.push("--start", start.text.replace(/…$/, ""));
-  const isInKeyspace = end.keyspace_id === keyspace_id && end.raw === raw;
-  if (end.text !== "" && isInKeyspace && !end.text.endsWith("…")) words.push("--end", end.text);
-  return words.map(quoted).join(" ");
+export interface Scan {
+  /** Undefined in a cluster without keyspaces. */
+  readonly part: KeyspacePart | undefined;
+  readonly command: string;
+}
+
+function partOf({
+  keyspace_id: id,
+  keyspace: name,
+  raw = false,
+}: ApiKvKey): KeyspacePart | undefined {
+  return id === undefined ? undefined : { id, name, raw };
+}
+
+const isSame = (a?: KeyspacePart, b?: KeyspacePart): boolean =>
+  a?.id === b?.id && a?.raw === b?.raw;
+
+/**
+ * Returns a scan for each part of a keyspace that the range overlaps, and none if the keys are hidden. If a
+ * key is cut, the scans cover more than the range.
+ */
+export function scansOf(pdUrl: string, range: ApiKvHeatRange): Scan[] {
+  const { start_key: start, end_key: end, keyspaces = [] } = range;
+  if (start === undefined || end === undefined) return [];
+  const [first, last] = [partOf(start), partOf(end)];
+  // PD lists only the keyspaces that it knows. A range that ends where a keyspace begins has none of its keys.
+  const parts = [first, ...keyspaces, end.text === "" ? undefined : last]
+    .filter((part) => part !== undefined)
+    .filter((part, at, all) => all.findIndex((other) => isSame(part, other)) === at);
+  return (parts.length === 0 ? [undefined] : parts).map((part) => {
+    const words = ["sampan", "kv", "scan", "--pd", addressOf(pdUrl)];
+    if (part) words.push("--keyspace", part.name ?? "KEYSPACE", part.raw ? "--raw" : "--txn");
+    if (start.text !== "" && isSame(part, first))
+      words.push("--start", start.text.replace(/…$/, ""));
+    if (end.text !== "" && isSame(part, last) && !end.text.endsWith("…"))
+      words.push("--end", end.text);
+    return { part, command: words.map(quoted).join(" ") };
+  });
 }
 
 export function regionCommand(pdUrl: string, regionId: number): string {

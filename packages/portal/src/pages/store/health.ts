@@ -2,10 +2,10 @@
 
 import type { ApiKvCluster } from "@sampan/registry/schema";
 
-export type Health = "healthy" | "degraded" | "failing";
+export type StoreHealth = "ok" | "warning" | "error";
 
-export function clusterHealth(cluster: ApiKvCluster): Health {
-  if (cluster.regions_without_quorum > 0) return "failing";
-  const isWhole = cluster.stores_disconnected === 0 && cluster.members.every((m) => m.reachable);
-  return isWhole ? "healthy" : "degraded";
+export function clusterState(cluster: ApiKvCluster): StoreHealth {
+  if (cluster.regions_without_quorum > 0) return "error";
+  const isWhole = cluster.stores_up === cluster.stores && cluster.members.every((m) => m.reachable);
+  return isWhole ? "ok" : "warning";
 }

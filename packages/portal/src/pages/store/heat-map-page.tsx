@@ -17,7 +17,7 @@ import { useListState } from "../../components/list-state.ts";
 import { Section } from "../../components/page.tsx";
 import { EmptyState } from "../../components/states.tsx";
 import { useLanguage } from "../../i18n/messages.ts";
-import { pdUrlOf, regionCommand, scanCommand, scannedKey, splitCommand } from "./commands.ts";
+import { pdUrlOf, regionCommand, type Scan, scansOf, splitCommand } from "./commands.ts";
 import { HeatMap, type HeatMapProps } from "./heat-map.tsx";
 import { useText } from "./heat-messages.ts";
 import { rangeId, useRangeNames } from "./range-names.ts";
@@ -161,9 +161,12 @@ function SelectedRange({ range }: { readonly range: ApiKvHeatRange }): ReactNode
   const t = useText();
   const { start, end, regions } = useRangeNames()(range);
   const pdUrl = pdUrlOf(useStoreState().status.data?.cluster);
-  const scan = scanCommand(pdUrl, range);
-  const { keyspace_id, keyspace } = scannedKey(range) ?? {};
-  const isUnnamed = keyspace_id !== undefined && keyspace === undefined;
+  const scans = scansOf(pdUrl, range);
+  const labelOf = ({ part }: Scan): string => {
+    if (part && part.name === undefined) return t("listKeysInKeyspace", { id: part.id });
+    if (!part || scans.length === 1) return t("listKeys");
+    return t(part.raw ? "listRawKeys" : "listTxnKeys", { name: part.name ?? "" });
+  };
   const stores = range.leader_stores ?? [];
   const leaders = t("leaders", { count: stores.length, ids: stores.join(", ") });
   const [id] = range.region_ids;
@@ -172,17 +175,23 @@ function SelectedRange({ range }: { readonly range: ApiKvHeatRange }): ReactNode
       title={t("selected")}
       description={
         <div className="wrap-anywhere">
-          <div>{scan === null ? t("keysHidden") : `${start} ${end}`}</div>
+          <div>{scans.length === 0 ? t("keysHidden") : `${start} ${end}`}</div>
           {stores.length > 0 ? `${regions} · ${leaders}` : regions}
         </div>
       }
     >
       <Stack gap="sm">
-        {scan !== null && (
+        {scans.map((scan) => (
           <Command
-            label={isUnnamed ? t("listKeysInKeyspace", { id: keyspace_id }) : t("listKeys")}
-            text={scan}
+            key={`${scan.part?.id} ${scan.part?.raw}`}
+            label={labelOf(scan)}
+            text={scan.command}
           />
+        ))}
+        {range.more_keyspaces && (
+          <Text size="sm" c="dimmed">
+            {t("moreKeyspaces")}
+          </Text>
         )}
         {id !== undefined && (
           <>

@@ -35,11 +35,11 @@ export function Moves(): ReactNode {
 function StoreMoves({ moves }: { readonly moves: readonly ApiKvStoreMove[] }): ReactNode {
   const t = useText();
   const { bytes, duration } = useFormats();
-  const timeLeft = ({ left, seconds_left, stores_needed = 0 }: ApiKvStoreMove): ReactNode => {
+  const timeLeft = ({ kind, left, seconds_left, stores_needed = 0 }: ApiKvStoreMove): ReactNode => {
     if (stores_needed > 0) {
       return (
         <Text span inherit c="var(--mantine-color-orange-text)">
-          {t("storesNeeded", { count: stores_needed })}
+          {kind === "evicting" ? t("leadersStuck") : t("storesNeeded", { count: stores_needed })}
         </Text>
       );
     }

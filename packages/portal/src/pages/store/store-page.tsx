@@ -8,11 +8,12 @@ import { Section, Stat } from "../../components/page.tsx";
 import { useFormats } from "../../components/values.tsx";
 import { HistoryCharts } from "../history/history-charts.tsx";
 import { ClusterFigures, Members } from "./cluster-overview.tsx";
+import { HealthStat } from "./health-stat.tsx";
 import { useText } from "./messages.ts";
 import { Moves } from "./moves.tsx";
 import { Sites } from "./sites-table.tsx";
 import { useStoreState } from "./store-layout.tsx";
-import { DiskUsage, HealthStat } from "./store-values.tsx";
+import { DiskUsage } from "./store-values.tsx";
 import { Stores } from "./stores-table.tsx";
 import { Viewed } from "./view.tsx";
 
@@ -31,7 +32,8 @@ export function StorePage(): ReactNode {
         )}
       </Viewed>
       {isCluster && <Sites />}
-      {isCluster && <Stores />}
+      {/* Its rows would keep their last states while the status cannot be read. */}
+      {isCluster && status.error === undefined && <Stores />}
       {isCluster && <Moves />}
       <HistoryCharts part="store" />
       {cluster && <Members members={cluster.members} />}
@@ -64,7 +66,7 @@ function Embedded({ store }: { readonly store: ApiEmbeddedKv }): ReactNode {
     <Stack gap="lg">
       <SimpleGrid cols={{ base: 2, md: 4 }}>
         <HealthStat
-          health={store.writable ? "healthy" : "failing"}
+          own={store.writable ? "ok" : "error"}
           hint={t(store.writable ? "acceptsWrites" : "writeFailed")}
         />
         <Stat

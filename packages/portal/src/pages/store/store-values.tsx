@@ -1,27 +1,14 @@
-// Displays the health, the disk usage and the shares of the key-value store's parts.
+// Displays the disk usage and the shares of the key-value store's parts.
 
 import { Group, Progress, Stack, Text } from "@mantine/core";
 import type { ApiDisk } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
 import { CopyLine } from "../../components/code.tsx";
-import { Stat } from "../../components/page.tsx";
 import { useFormats } from "../../components/values.tsx";
 import { percent } from "../cluster/figures.ts";
-import type { Health } from "./health.ts";
 import { useText } from "./messages.ts";
 
-const healthColors = { healthy: "green", degraded: "orange", failing: "red" } as const;
 const nearlyFullPercent = 90;
-
-export function HealthStat({ health, hint }: { health: Health; hint: string }): ReactNode {
-  const t = useText();
-  const value = (
-    <Text span inherit c={`var(--mantine-color-${healthColors[health]}-text)`}>
-      {t(health)}
-    </Text>
-  );
-  return <Stat label={t("health")} value={value} hint={hint} />;
-}
 
 export function DiskUsage({ disk }: { readonly disk: ApiDisk | undefined }): ReactNode {
   const t = useText();

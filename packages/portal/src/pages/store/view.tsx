@@ -6,7 +6,9 @@ import { useQuery } from "@tanstack/react-query";
 import { CircleAlert, Info } from "lucide-react";
 import type { ReactNode } from "react";
 import { ApiError, noSessionRenewal, requestAny } from "../../api/client.ts";
+import { consolePart } from "../../api/console.ts";
 import { keyOf } from "../../api/queries.ts";
+import { useIsOverdue } from "../../components/clock.ts";
 import { LoadingState } from "../../components/states.tsx";
 import { text, useText } from "./messages.ts";
 
@@ -22,14 +24,14 @@ const responseMsMax = 12_000;
 type StoreEndpoint = Extract<ReadEndpoint, "GET /system/kv" | `GET /system/kv/${string}`>;
 
 /**
- * Unlike in `useJson`, a failure replaces the data, so that a cluster that is down never looks healthy. It is
- * shown without retries, and stays until a later read succeeds.
+ * Unlike in `useJson`, a failure or a hang replaces the data, so that a cluster that is down never looks
+ * healthy. It is shown without retries, and stays until a later read succeeds.
  */
 export function useView<E extends StoreEndpoint>(
   endpoint: E,
   { query, pollMs = 3_000 }: { readonly query?: object; readonly pollMs?: number } = {},
 ): View<ReplyOf<E>> {
-  const { data, error } = useQuery<View<ReplyOf<E>>>({
+  const { data, error, isFetching } = useQuery<View<ReplyOf<E>>>({
     queryKey: [keyOf<StoreEndpoint>(endpoint), "view", query],
     refetchInterval: pollMs,
     async queryFn() {
@@ -45,7 +47,11 @@ export function useView<E extends StoreEndpoint>(
       }
     },
   });
-  return error === null ? (data ?? {}) : { error };
+  const isOverdue = useIsOverdue(isFetching);
+  if (error !== null) return { error };
+  return isOverdue && data?.error === undefined
+    ? { error: new Error(text("overdue")) }
+    : (data ?? {});
 }
 
 export interface ViewedProps<Data> {
@@ -72,6 +78,7 @@ export function Viewed<Data>({ view: { data, error }, children }: ViewedProps<Da
       className="wrap-anywhere"
     >
       {error instanceof ApiError && error.status === 0 ? t("noConnection") : error.message}
+      {consolePart === null && <div>{t("askPd")}</div>}
     </Alert>
   );
 }

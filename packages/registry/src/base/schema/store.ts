@@ -115,6 +115,16 @@ const heatRangeSchema = {
     more_regions: { type: "boolean" },
     /** The stores that lead those of `region_ids`. */
     leader_stores: integers,
+    /** With API V2, the first few raw and transactional parts of keyspaces that the range overlaps. */
+    keyspaces: {
+      type: "array",
+      items: {
+        type: "object",
+        required: ["id", "name", "raw"],
+        properties: { id: integer, name: text, raw: { type: "boolean" } },
+      },
+    },
+    more_keyspaces: { type: "boolean" },
   },
 } as const;
 export type ApiKvHeatRange = XStatic<typeof heatRangeSchema>;
