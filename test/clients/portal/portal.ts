@@ -23,6 +23,7 @@ import { routingFlow } from "./routing-flow.ts";
 import { runningFlow } from "./running-flow.ts";
 import { selectorFlow } from "./selector-flow.ts";
 import { shellFlow } from "./shell-flow.ts";
+import { statusFlow } from "./status-flow.ts";
 import { storeFlow } from "./store-flow.ts";
 import { tours } from "./tour.ts";
 import { undoFlows } from "./undo-flows.ts";
@@ -63,6 +64,7 @@ async function prepare({ folder, atEnd, isShortRun = false }: Bench): Promise<re
     ...operationFlows,
     healthFlow,
     inputFlow,
+    statusFlow,
     blockFlow,
     // It evicts the node west-1, which earlier flows need.
     actionsFlow,

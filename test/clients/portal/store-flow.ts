@@ -30,7 +30,7 @@ const slowReads = /\/system\/(kv|history)/;
 export function storeFlow(browser: Browser, parent: string, isShortRun: boolean): Check {
   const name = "finds a hot key range on three stores, also in PD's console";
   return {
-    name: isShortRun ? name : `${name}, and drains a store`,
+    name: isShortRun ? name : `${name}, drains a store, and shows an outage`,
     async run() {
       const stops: (() => Promise<void>)[] = [];
       const inTab = (site: DemoSite, user: string | null, body: (tab: Tab) => Promise<void>) =>
@@ -57,6 +57,7 @@ export function storeFlow(browser: Browser, parent: string, isShortRun: boolean)
           await checkRestoreTimes(tab, cluster, join(folder, "backups"));
         });
         await inTab({ ...site, url: cluster.consoleUrl }, null, (tab) => checkConsole(tab, region));
+        if (!isShortRun) await inTab(site, "admin", (tab) => checkOutage(tab, cluster));
       } finally {
         // A failure to stop one process must not leave the others running.
         for (const stop of stops.toReversed()) await stop().catch(() => {});
@@ -194,6 +195,21 @@ async function checkConsole(tab: Tab, region: string): Promise<void> {
   doesNotMatch(text, /orders|shop/);
   match(text, /shows regions instead of keys/);
   await auditWithPhone(tab);
+}
+
+/** Without a quorum, the registry cannot even read the session. */
+async function checkOutage({ page, allowStatus }: Tab, { stores }: StoreCluster): Promise<void> {
+  for (const status of [500, 503]) allowStatus(status, /\/api\/v2\.0\//);
+  const table = page.getByRole("table", { name: "Stores" });
+  await page.goto("/admin/store");
+  await table.getByText("Up", { exact: true }).nth(2).waitFor();
+  await Promise.all(stores.slice(1).map(({ daemon }) => daemon.kill()));
+  await page.getByText("The store is not responding").first().waitFor();
+  await table.waitFor({ state: "detached" });
+  await page.reload();
+  await page.getByText(/Its metadata store may be down|Could not load this/).waitFor();
+  // The requests of this page would never end.
+  await page.goto("/api/v2.0/ping");
 }
 
 /** Also fails if the page cannot shrink to a phone's width. */

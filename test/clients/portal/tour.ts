@@ -1,5 +1,5 @@
-// Visits every page of the portal. None may have a serious axe finding or overflow a phone's screen.
-// Those that are listed for both colour schemes may have no finding at all.
+// Visits every page of the portal. None may have a serious axe finding, overflow a phone's screen or break
+// words there. Those that are listed for both colour schemes may have no finding at all.
 
 import { deepEqual } from "node:assert/strict";
 import type { ApiReplicationExecution } from "@sampan/registry/schema";
@@ -19,6 +19,22 @@ const phone = { width: 375, height: 720 };
 // Resolves after two frames, when the page has reacted to a new size or colour scheme.
 const nextFrames =
   "new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))";
+
+// Lists the ordinary words that a table cell breaks across two lines.
+const brokenWords = `(() => {
+  const broken = new Set();
+  const texts = document.createTreeWalker(document.querySelector("main"), NodeFilter.SHOW_TEXT);
+  const range = document.createRange();
+  for (let text = texts.nextNode(); text !== null; text = texts.nextNode()) {
+    if (text.parentElement.closest("td") === null) continue;
+    for (const { 0: word, index } of text.data.matchAll(/(?<!\\S)[A-Za-z]{2,16}(?!\\S)/g)) {
+      range.setStart(text, index);
+      range.setEnd(text, index + word.length);
+      if (new Set([...range.getClientRects()].map(({ top }) => top)).size > 1) broken.add(word);
+    }
+  }
+  return [...broken];
+})()`;
 
 /** A short run opens every page, but audits only those that are listed for both colour schemes. */
 export const tours = (isShortRun: boolean): readonly TabCheck[] => [
@@ -177,6 +193,8 @@ async function tour(tab: Tab, stops: readonly Stop[], isShortRun = false): Promi
     await tab.settle();
     const width = await page.evaluate<number>("document.documentElement.scrollWidth");
     if (width > phone.width) findings.push(`${path} is ${width} px wide on a phone`);
+    const words = await page.evaluate<string[]>(brokenWords);
+    if (words.length > 0) findings.push(`${path} breaks words on a phone: ${words.join(", ")}`);
     await page.setViewportSize(desktop);
   }
   deepEqual(findings, [], findings.join("\n"));
