@@ -2395,6 +2395,8 @@ paths:
                           type: integer
                         from_origin:
                           type: integer
+                        from_origin_incomplete:
+                          type: boolean
                         from_peers:
                           type: integer
                         from_supernode:
@@ -2496,6 +2498,8 @@ paths:
                         type: integer
                       from_origin:
                         type: integer
+                      from_origin_incomplete:
+                        type: boolean
                       from_peers:
                         type: integer
                       from_supernode:
@@ -2596,6 +2600,7 @@ paths:
                             - stalled
                             - disconnected
                             - client-stopped
+                            - preheat-stopped
                             - refused
                             - corrupt
                             - unavailable
@@ -2732,6 +2737,7 @@ paths:
                         - stalled
                         - disconnected
                         - client-stopped
+                        - preheat-stopped
                         - refused
                         - corrupt
                         - unavailable
@@ -20738,6 +20744,9 @@ paths:
                     type: integer
                   public_repo_count:
                     type: integer
+                  sampan_storage_time:
+                    format: date-time
+                    type: string
                   total_project_count:
                     type: integer
                   total_repo_count:
@@ -22270,6 +22279,9 @@ paths:
                       properties:
                         check:
                           type: string
+                        checked:
+                          format: date-time
+                          type: string
                         message:
                           type: string
                         mute:
@@ -23191,10 +23203,27 @@ paths:
                           required:
                             - text
                           type: object
+                        keyspaces:
+                          items:
+                            properties:
+                              id:
+                                type: integer
+                              name:
+                                type: string
+                              raw:
+                                type: boolean
+                            required:
+                              - id
+                              - name
+                              - raw
+                            type: object
+                          type: array
                         leader_stores:
                           items:
                             type: integer
                           type: array
+                        more_keyspaces:
+                          type: boolean
                         more_regions:
                           type: boolean
                         region_ids:

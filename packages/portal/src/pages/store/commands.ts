@@ -46,7 +46,7 @@ export function scansOf(pdUrl: string, range: ApiKvHeatRange): Scan[] {
   const { start_key: start, end_key: end, keyspaces = [] } = range;
   if (start === undefined || end === undefined) return [];
   const [first, last] = [partOf(start), partOf(end)];
-  // PD lists only the keyspaces that it knows. A range that ends where a keyspace begins has none of its keys.
+  // PD lists only the keyspaces that it knows. A range excludes the keyspace at whose start it ends.
   const parts = [first, ...keyspaces, end.text === "" ? undefined : last]
     .filter((part) => part !== undefined)
     .filter((part, at, all) => all.findIndex((other) => isSame(part, other)) === at);
