@@ -5,6 +5,7 @@ import { writeFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { benchDeltas } from "./deltas/deltas.ts";
 import { benchFootprint } from "./footprint/footprint.ts";
+import { benchGrowth } from "./growth/growth.ts";
 import { createMemoryLimit } from "./harness/memory-limit.ts";
 import { renderPlot } from "./harness/plot.ts";
 import {
@@ -72,6 +73,7 @@ const benches: Record<string, (options: BenchOptions) => Promise<Row[]>> = {
   deletion: benchDeletion,
   deltas: benchDeltas,
   footprint: benchFootprint,
+  growth: benchGrowth,
   "harbor-import": benchHarborImport,
   kv: benchKv,
   "kv-cluster": benchKvCluster,
@@ -136,6 +138,8 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   footprint      CPU time and memory of commands, a registry's start, 64 pulls and a P2P pull; peers: 0.6.0,
                  distribution and nginx (default), none (--only command, registry, plain, TLS or P2P,
                  or several: "plain|TLS")
+  growth         every read-only route and command, and the bulk operations, on a small and a tenfold
+                 installation, ranked by CPU time, requests and growth (--only "GET /users|gc run")
   harbor-import  the import of an empty Harbor at HARBOR_URL that it fills, compared with skopeo sync
   management     list APIs on 100,000 artifacts, 16 clients (SAMPAN_BENCH_DATA=DIR reuses the data)
   kv             a standalone node, 1 to 1,000 concurrent requests, and a bulk load; peers: etcd,

@@ -3,5 +3,7 @@
 import { join } from "node:path";
 import { root } from "./root.ts";
 
+export const cheapHashesFile: string = join(root, "tools/test-runner/cheap-hashes.cjs");
+
 /** The option of Node that makes new password hashes cheap in this tree's `sampan`. */
-export const cheapHashes: string = `--require=${join(root, "tools/test-runner/cheap-hashes.cjs")}`;
+export const cheapHashes: string = `--require=${cheapHashesFile}`;

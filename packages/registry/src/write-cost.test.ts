@@ -8,53 +8,18 @@ import type { Env } from "@sampan/env";
 import { createSimulatedWorld } from "@sampan/env/simulated";
 import { openEmbeddedStore } from "@sampan/kv/embedded";
 import { createMemoryEngine } from "@sampan/kv/engine/memory";
-import type { Reader, Store } from "@sampan/kv/txn";
 import { computeDigest } from "@sampan/oci/model";
 import { createMemoryBlobs } from "./base/blobs/memory.ts";
-import { overriding } from "./base/blobs/overriding.ts";
+import { countingStore, noCounts } from "./base/meta/testing/counting-store.ts";
 import { manifestOf, ociManifest } from "./content/distribution/testing/registry-world.ts";
 import { install } from "./operation/startup/installation.store.ts";
 import { createRegistry } from "./registry.ts";
 
-const noCounts = { gets: 0, scans: 0, rows: 0, writes: 0, commits: 0 };
-
-function counting(store: Store, counts: typeof noCounts): Store {
-  function add<T>(name: keyof typeof counts, amount: number, result: T): T {
-    counts[name] += amount;
-    return result;
-  }
-  const readsOf = (reader: Reader): Omit<Reader, "startTs"> => ({
-    get: (key) => add("gets", 1, reader.get(key)),
-    getMany: (keys) => add("gets", keys.length, reader.getMany(keys)),
-    scan: (...what) =>
-      add("scans", 1, reader.scan(...what)).then((rows) => add("rows", rows.length, rows)),
-  });
-  return overriding(store, {
-    snapshot: (at) => store.snapshot(at).then((reader) => overriding(reader, readsOf(reader))),
-    async transact(body) {
-      const outcome = await store.transact((inner) =>
-        body(
-          overriding(inner, {
-            ...readsOf(inner),
-            put: (key, value) => add("writes", 1, inner.put(key, value)),
-            delete: (key) => add("writes", 1, inner.delete(key)),
-          }),
-        ),
-      );
-      return add(
-        "commits",
-        outcome.type === "committed" && outcome.commitTs !== null ? 1 : 0,
-        outcome,
-      );
-    },
-  });
-}
-
 async function createScene(env: Env, signal: AbortSignal) {
-  const counts = { ...noCounts };
-  const store = counting(
+  let counts = noCounts();
+  const store = countingStore(
     await openEmbeddedStore(env, { engine: createMemoryEngine(env, {}) }, {}),
-    counts,
+    () => counts,
   );
   assert.ok(
     (
@@ -100,9 +65,10 @@ async function createScene(env: Env, signal: AbortSignal) {
       };
     },
     async count(work: () => Promise<unknown>) {
-      Object.assign(counts, noCounts);
+      counts = noCounts();
       await work();
-      return { ...counts };
+      const { gets, scans, rows, writes, commits } = counts;
+      return { gets, scans, rows, writes, commits };
     },
   };
 }

@@ -9,6 +9,11 @@ import { createMemoryBlobs } from "../../../base/blobs/memory.ts";
 import type { ProjectPermission, SystemPermission } from "../../../base/core/permission.ts";
 import type { ProjectName } from "../../../base/core/project-name.ts";
 import type { RobotGrant, Role } from "../../../base/core/rbac.ts";
+import {
+  countingStore,
+  noCounts,
+  type StoreCounts,
+} from "../../../base/meta/testing/counting-store.ts";
 import { pushImage, repository, testImage, value } from "../../../base/meta/testing/meta-world.ts";
 import { findProject, type Project } from "../../../base/settings/projects/projects.store.ts";
 import { createLabel } from "../../../content/labels/labels.store.ts";
@@ -34,6 +39,8 @@ export interface MatrixWorld extends AuthWorld {
    */
   ask(request: SampleRequest, authorization: string | null): Promise<string>;
   send(request: SampleRequest, authorization: string | null): Promise<Answer>;
+  /** Returns what the registry asks of the store during `work`. */
+  count(work: () => Promise<unknown>): Promise<StoreCounts>;
 }
 
 export function withRegistry(
@@ -42,9 +49,11 @@ export function withRegistry(
 ): Promise<void> {
   return withAuth(async (world) => {
     const { env, store } = world;
+    let counts = noCounts();
+    const counted = countingStore(store, () => counts);
     const registry = createRegistry(
       env,
-      { store, blobs: createMemoryBlobs(env), ...(infrastructure && { infrastructure }) },
+      { store: counted, blobs: createMemoryBlobs(env), ...(infrastructure && { infrastructure }) },
       {
         version: "1.2.3",
         externalUrl: null,
@@ -75,6 +84,11 @@ export function withRegistry(
         library,
         ask,
         send: (sample, login) => send({ port, agent }, sample, login),
+        async count(work) {
+          counts = noCounts();
+          await work();
+          return { ...counts };
+        },
       });
     } finally {
       registry.endStreams();
