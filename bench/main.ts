@@ -209,7 +209,7 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
                  (--only cost: CPU time of pushes and deletions)
 
   --peers a,b  also measure these programs, in the same rounds
-  --rounds N   number of rounds; the results are medians (3; lazy and production: 1)
+  --rounds N   number of rounds; the results are medians (3; lazy and production: 1; growth: 2)
   --warm-up SECONDS  unmeasured load on every server before its first workload (${warmUpSecondsDefault};
                production, kv-watch: 6); later workloads get a sixth of it; for kv, kv-cluster, kv-profile,
                kv-watch, kv-wire, kv-ycsb, management, p2p-small, production, profile, registry,
@@ -278,7 +278,7 @@ function readArguments() {
 const { values, positionals } = readArguments();
 const name = positionals[0] ?? "";
 const bench = benches[name];
-const rounds = Number(values.rounds ?? (name === "production" || name === "lazy" ? 1 : 3));
+const rounds = Number(values.rounds ?? { production: 1, lazy: 1, growth: 2 }[name] ?? 3);
 const swarm = {
   nodes: Number(
     values.nodes ?? { lazy: 4, "p2p-files": 8, "p2p-fleet": 5_000, "p2p-rollout": 4 }[name] ?? 16,

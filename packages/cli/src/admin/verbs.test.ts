@@ -142,7 +142,7 @@ test("a user's password is generated and shown once, typed twice, or piped in", 
 test("a robot belongs to its one project, or to the system", async (context) => {
   const secret = { id: 5, name: "robot$team-a+ci", secret: "s3cret", expires_at: -1 };
   const robot = { ...secret, disable: false, permissions: [] };
-  const ofProject = "GET /robots?q=Level%3Dproject%2CProjectID%3D7&page_size=100";
+  const ofProject = "GET /robots?q=Level%3Dproject%2CProjectID%3D7%2Cname%3Dteam-a%2Bci&page_size=100";
   const check = await checker(context, {
     "POST /robots": { status: 201, body: JSON.stringify(secret) },
     [ofProject]: [robot],
@@ -287,7 +287,7 @@ test("a robot's rights and description are changed, and the rest stays", async (
   const system = { kind: "system", namespace: "/", access: [{ resource: "user", action: "list" }] };
   const permissions = [inProject("a", "push"), inProject("b", "pull"), system];
   const robot = { id: 5, name: "robot$ci", disable: true, duration: 9, permissions };
-  const found = "GET /robots?q=Level%3Dsystem&page_size=100";
+  const found = "GET /robots?q=Level%3Dsystem%2Cname%3Dci&page_size=100";
   const check = await checker(context, { [found]: [robot], "PUT /robots/5": done });
   const asked = (after: readonly object[], description = "") => {
     const body = { ...robot, permissions: after, description };
@@ -304,10 +304,18 @@ test("a robot's rights and description are changed, and the rest stays", async (
   await check("robot update ci", { code: 2, asked: [], err: /nothing to update: pass --allow/ });
 });
 
+test("a robot is found by its full name if the prefix has no dollar sign", async (context) => {
+  const named = "GET /robots?q=Level%3Dsystem%2Cname%3Dbot-ci&page_size=100";
+  const all = "GET /robots?q=Level%3Dsystem&page_size=100";
+  const robots = [{ id: 5, name: "bot-ci", permissions: [] }];
+  const check = await checker(context, { [named]: [], [all]: robots });
+  await check("robot show bot-ci", { asked: [named, all], out: /bot-ci/ });
+});
+
 test("a robot is renewed from today on", async (context) => {
   const onTenthDay = new Date(Date.now() - 9.5 * 24 * 60 * 60_000).toISOString();
   const robot = { id: 5, name: "robot$ci", expires_at: 1, creation_time: onTenthDay };
-  const found = "GET /robots?q=Level%3Dsystem&page_size=100";
+  const found = "GET /robots?q=Level%3Dsystem%2Cname%3Dci&page_size=100";
   const check = await checker(context, { [found]: [robot], "PUT /robots/5": done });
   const asked = (duration: number) => [
     found,

@@ -2,7 +2,7 @@
 // different keys. The records that all repositories share are written only when they are new or a push
 // finds them condemned. Pushes that share base layers therefore do not conflict.
 
-import type { Range, Reader } from "@sampan/kv/txn";
+import type { Key, Range, Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import {
   byManifest,
@@ -107,6 +107,27 @@ export function referencesFrom(
 ): Range {
   const all = referenceRows.range({ digest, kind });
   return under(Buffer.from(all.start).toString("latin1") + start);
+}
+
+/** Most digests have fewer references, and so need one read. */
+const referencesPage = 8;
+
+/** Returns a function that finds the first key in any part of a digest's references of one kind. */
+export async function openReferences(
+  reader: Reader,
+  of: Pick<DigestReference, "digest" | "kind">,
+): Promise<(part: Range) => Promise<Key | null>> {
+  const known = await reader.scan(referenceRows.range(of), {
+    limit: referencesPage,
+    keysOnly: true,
+  });
+  return async (part) => {
+    const next = known.find(({ key }) => Buffer.compare(key, part.start) >= 0)?.key;
+    if (next !== undefined)
+      return part.end === null || Buffer.compare(next, part.end) < 0 ? next : null;
+    if (known.length < referencesPage) return null;
+    return (await reader.scan(part, { limit: 1, keysOnly: true }))[0]?.key ?? null;
+  };
 }
 
 export function projectReferencesRange(

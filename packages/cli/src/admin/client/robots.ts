@@ -24,10 +24,13 @@ export async function findRobot(server: ServerClient, given: string): Promise<Ap
   const short = given.slice(given.indexOf("$") + 1);
   const project = short.includes("+") ? short.slice(0, short.indexOf("+")) : undefined;
   const query = await robotsQuery(server, project);
-  const robot = await findIn(server, "GET /robots", { query }, ({ name = "" }) => {
-    return name === given || name.endsWith(`$${short}`);
-  });
-  if (robot !== null) return robot;
+  const isGiven = ({ name = "" }: ApiRobot) => name === given || name.endsWith(`$${short}`);
+  // The filter takes the name without the server's prefix, which need not end with "$".
+  const filters = /^[\w.+-]+$/.test(short) ? [`${query.q},name=${short}`, query.q] : [query.q];
+  for (const q of filters) {
+    const robot = await findIn(server, "GET /robots", { query: { q } }, isGiven);
+    if (robot !== null) return robot;
+  }
   const list = project === undefined ? "" : ` --project ${project}`;
   throw new CommandFailure(`robot account ${given} not found; see sampan robot list${list}`);
 }

@@ -11,7 +11,7 @@ test("a rule is sent with its claims and the key set of a file", async (context)
   const file = join(directory, "keys.json");
   const put = "PUT /robots/4/workload-identities/pods";
   const run = await scriptedApi(context, {
-    "GET /robots?q=Level%3Dsystem&page_size=100": [{ id: 4, name: "robot$ci" }],
+    "GET /robots?q=Level%3Dsystem%2Cname%3Dci&page_size=100": [{ id: 4, name: "robot$ci" }],
     [put]: done,
   });
   const set = ["robot", "identity", "set", "ci", "pods", "--issuer=i", "--audience=a"];

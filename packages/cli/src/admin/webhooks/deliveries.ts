@@ -5,7 +5,7 @@ import type { ApiWebhookExecution } from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
 import { invalidValue } from "../../input.ts";
 import { createdId, parseId, stateOf } from "../client/executions.ts";
-import { findIn, printList } from "../client/lists.ts";
+import { printList } from "../client/lists.ts";
 import { conditions } from "../client/paths.ts";
 import { confirm, printDone, printObject, yesOption } from "../client/results.ts";
 import { wholeSeconds } from "../client/times.ts";
@@ -77,13 +77,11 @@ async function findDelivery(
   { route, params, policy: { name } }: Webhook,
   id: number | undefined,
 ) {
-  const found = await findIn(
-    server,
-    `GET ${route}/executions`,
-    { params, query: { q: conditions({ id }) } },
-    (each) => id === undefined || each.id === id,
-  );
-  if (found !== null) return found;
+  const query = { q: conditions({ id }), page_size: 1 };
+  const { body } = await server.demand(`GET ${route}/executions`, { params, query });
+  // Harbor encodes an empty list as null.
+  const found = body?.find((each) => id === undefined || each.id === id);
+  if (found !== undefined) return found;
   const missing = id === undefined ? "deliveries" : `delivery ${id}`;
   throw new CommandFailure(`webhook ${name} has no ${missing}`);
 }

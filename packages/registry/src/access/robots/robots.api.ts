@@ -2,6 +2,7 @@
 // administrators manage it. A caller with a repository limit manages only the robots within that limit.
 
 import { err, ok, type Result } from "@sampan/env";
+import { countSkipMax, type Snapshot } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
 import {
   type Action,
@@ -32,11 +33,13 @@ import {
   comparatorOf,
   type Filtered,
   matches,
+  operandsOf,
   parseFilter,
 } from "../api/filter.ts";
 import { type PageQuery, pagedReply, pageOf, pageQuery } from "../api/paging.ts";
 import type { ApiReply, ApiRequest, Audit, Context, ListReply } from "../api/route.ts";
 import { changeBy, read, reply, route } from "../api/route.ts";
+import type { Page } from "../api/sorted-page.ts";
 import { withWarnings } from "../api/unapplied.ts";
 import { robotNameGrammar } from "../auth/robots/robot-login.ts";
 import {
@@ -53,7 +56,9 @@ import {
   expiryOf,
   findRobot,
   listRobots,
+  namedRobots,
   nameInSystem,
+  pageRobots,
   type Robot,
   type RobotFailure,
   type RobotProject,
@@ -168,16 +173,41 @@ async function list(
   if (!owner.ok) return owner.error;
   const conditions = filter.value.filter(({ field }) => field !== "Level" && field !== "ProjectID");
   return read(context, async (reader) => {
-    const { project, repositories } = owner.value;
-    const robots = (await listRobots(reader, project)).filter(({ grants }) =>
-      isWithinLimit(grants, repositories),
-    );
-    const found = robots.filter((robot) => matches(conditions, filterFields(robot)));
-    const { robot_name_prefix: prefix } = await readConfiguration(reader);
-    const page = pageOf(found.sort(comparatorOf(query.sort, sortFields, "name")), query);
-    const body = await Promise.all(page.map((robot) => apiRobot(reader, robot, prefix)));
-    return pagedReply(request.url, query, { total: found.length, body });
+    const [{ items, total }, { robot_name_prefix: prefix }] = await Promise.all([
+      findPage(reader, owner.value, conditions, query),
+      readConfiguration(reader),
+    ]);
+    const body = await Promise.all(items.map((robot) => apiRobot(reader, robot, prefix)));
+    return pagedReply(request.url, query, { total, body });
   });
+}
+
+/** The index of names serves a plain page and the search for one name. Other requests read all robots. */
+async function findPage(
+  reader: Snapshot,
+  {
+    project,
+    repositories,
+  }: { readonly project: RobotProject | null; readonly repositories: RepositoryFilter },
+  conditions: readonly Condition[],
+  query: PageQuery,
+): Promise<Page<Robot>> {
+  if (conditions.length === 0 && !query.sort && repositories.all) {
+    const skip = Math.min((query.page - 1) * query.page_size, countSkipMax);
+    return pageRobots(reader, project, { skip, limit: query.page_size });
+  }
+  const named = conditions.find(({ field, type }) => field === "name" && type === "is");
+  const names = named && operandsOf(named).map((name) => name.slice(name.lastIndexOf("+") + 1));
+  const robots = await (names?.every((name) => robotNameGrammar.test(name))
+    ? namedRobots(reader, project, names)
+    : listRobots(reader, project));
+  const found = robots
+    .filter(
+      (robot) =>
+        isWithinLimit(robot.grants, repositories) && matches(conditions, filterFields(robot)),
+    )
+    .sort(comparatorOf(query.sort, sortFields, "name"));
+  return { items: pageOf(found, query), total: found.length };
 }
 
 function filterFields(robot: Robot): Filtered {

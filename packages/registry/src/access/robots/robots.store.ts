@@ -4,7 +4,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { err, ok, type Result } from "@sampan/env";
-import type { Reader, Store, Transaction } from "@sampan/kv/txn";
+import type { CountOptions, Reader, Snapshot, Store, Transaction } from "@sampan/kv/txn";
 import {
   type Actor,
   type CommitFailure,
@@ -95,9 +95,43 @@ const robotsListedMax = 10_000;
 export async function listRobots(reader: Reader, project: RobotProject | null): Promise<Robot[]> {
   const range = robotNames.range({ projectId: projectIdOf(project) });
   const rows = await robotNames.readable.scan(reader, range, { limit: robotsListedMax });
+  return readableRobots(
+    reader,
+    rows.map(({ value }) => value),
+  );
+}
+
+/** Returns a page in the order of the names, and the number of all robots. Omits unreadable ones. */
+export async function pageRobots(
+  reader: Snapshot,
+  project: RobotProject | null,
+  page: Pick<CountOptions, "skip" | "limit">,
+): Promise<{ readonly items: Robot[]; readonly total: number }> {
+  const { total, keys } = await reader.count(
+    robotNames.range({ projectId: projectIdOf(project) }),
+    page,
+  );
+  const names = keys.map((key) => robotNames.idOf(key).name);
+  return { items: await namedRobots(reader, project, names), total };
+}
+
+/** Omits the robots that are missing or unreadable. */
+export async function namedRobots(
+  reader: Reader,
+  project: RobotProject | null,
+  names: readonly string[],
+): Promise<Robot[]> {
+  const ids = names.map((name) => ({ projectId: projectIdOf(project), name }));
+  return readableRobots(reader, await robotNames.readable.getMany(reader, ids));
+}
+
+async function readableRobots(
+  reader: Reader,
+  rows: readonly ({ readonly id: number } | null)[],
+): Promise<Robot[]> {
   const records = await robotRecords.readable.getMany(
     reader,
-    rows.map(({ value }) => value.id),
+    rows.flatMap((row) => row?.id ?? []),
   );
   return records.flatMap((record) => (record === null ? [] : robotIn(record)));
 }

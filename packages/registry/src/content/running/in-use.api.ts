@@ -33,11 +33,14 @@ import {
 import { type ManifestOf, manifestLinks } from "../manifests/manifest-records.ts";
 import { pathOf } from "../trash/entries/keys.store.ts";
 import { entriesToPurge } from "../trash/entries/purge.store.ts";
-import { repositoryOf } from "../trash/entries/records.store.ts";
+import { repositoryOf, type TrashEntry } from "../trash/entries/records.store.ts";
 import type { EntryFilter } from "../trash/entries/search.store.ts";
 import { runningManifests, runningMembers } from "./in-use.store.ts";
 import { runningDigestsOf, runsAnything } from "./running.store.ts";
 import { imageNodes, reportedNodes, runningTotals } from "./tables.store.ts";
+
+const entriesPage = 256;
+
 import { maySeeNodes } from "./totals.api.ts";
 
 export const inUseRoutes = [
@@ -89,11 +92,18 @@ export async function* runningInTrash(
   project: ProjectName,
 ): AsyncGenerator<ManifestOf> {
   if (!(await withSnapshot(store, runsAnything))) return;
-  for await (const entry of entriesToPurge(store, filter, { project })) {
-    const repository = repositoryOf({ name: project }, entry);
-    const digests = await withSnapshot(store, (reader) => runningMembers(reader, entry));
-    yield* digests.map((digest) => ({ repository, digest }));
+  async function runningIn(entries: readonly TrashEntry[]): Promise<ManifestOf[]> {
+    const running = await withSnapshot(store, (reader) => runningMembers(reader, entries));
+    return running.map(({ entry, member: { digest } }) => ({
+      repository: repositoryOf({ name: project }, entry),
+      digest,
+    }));
   }
+  const page: TrashEntry[] = [];
+  for await (const entry of entriesToPurge(store, filter, { project })) {
+    if (page.push(entry) === entriesPage) yield* await runningIn(page.splice(0));
+  }
+  yield* await runningIn(page);
 }
 
 export async function inUseReply(

@@ -2,9 +2,9 @@
 
 import type { Range, Reader, Store } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { hasRows, oneSnapshot, snapshotPerRead } from "../../base/index.ts";
+import { hasRows, snapshotPerRead } from "../../base/index.ts";
 import { type ManifestOf, manifestLinks } from "../manifests/manifest-records.ts";
-import { entryMembers, type TrashEntry } from "../trash/entries/records.store.ts";
+import { memberPages, type TrashEntry, type TrashMember } from "../trash/entries/records.store.ts";
 import { isCatchingUp } from "./listening.store.ts";
 import { formsOf, protectsAnything } from "./running.store.ts";
 import { runningTotals, stoppedImages } from "./tables.store.ts";
@@ -50,16 +50,17 @@ export async function listRunningIn(
 /** Returns the members that the nodes report. An entry of tags has none, because its artifact stayed. */
 export async function runningMembers(
   reader: Reader,
-  entry: TrashEntry,
+  entries: readonly TrashEntry[],
   states: readonly State[] = ["running"],
-): Promise<Digest[]> {
-  if (entry.kind === "tag" || !(await protectsAnything(reader))) return [];
-  const running: Digest[] = [];
-  const range = entryMembers.range({ projectId: entry.projectId, id: entry.id });
-  for await (const rows of entryMembers.readable.pages(oneSnapshot(reader), range, page)) {
-    const digests = rows.map(({ value }) => value.digest);
+): Promise<{ readonly entry: TrashEntry; readonly member: TrashMember }[]> {
+  const artifacts = entries.filter(({ kind }) => kind !== "tag");
+  if (artifacts.length === 0 || !(await protectsAnything(reader))) return [];
+  const running = [];
+  for await (const members of memberPages(reader, artifacts)) {
     for (const state of states)
-      running.push(...(await tables[state].existing(reader, digests, (digest) => digest)));
+      running.push(
+        ...(await tables[state].existing(reader, members, ({ member }) => member.digest)),
+      );
   }
   return running;
 }
@@ -68,7 +69,7 @@ export async function runningMembers(
 export async function isEntryProtected(reader: Reader, entry: TrashEntry): Promise<boolean> {
   const [isUnknown, members] = await Promise.all([
     isCatchingUp(reader),
-    runningMembers(reader, entry, ["running", "stopped"]),
+    runningMembers(reader, [entry], ["running", "stopped"]),
   ]);
   return isUnknown || members.length > 0;
 }

@@ -12,8 +12,8 @@ import {
   type Selector,
   selects,
 } from "../../base/index.ts";
+import { tagRecords, tagsRange } from "../manifests/manifest-records.ts";
 import { listRepositoryNames } from "../repositories/repositories.ts";
-import { listTags } from "./tags.ts";
 
 /** A name must pass all selectors of its list. */
 export interface RuleSelectors {
@@ -118,18 +118,32 @@ async function readTags(
 ): Promise<{ repositories: number; tags: string[]; isComplete: boolean }> {
   const { names, more } = await readNames(reader, project);
   const passes = passesAll(selectors);
+  const selected = names.filter((name) => passes(project === null ? name : withinProject(name)));
+  const read = new Set(selected.slice(0, repositoriesMax));
   const tags: string[] = [];
-  let repositories = 0;
-  for (const name of names) {
-    if (!passes(project === null ? name : withinProject(name))) continue;
-    const limit = tagsMax - tags.length;
-    if (repositories === repositoriesMax || limit === 0) {
-      return { repositories, tags, isComplete: false };
-    }
-    const page = await listTags(reader, name, { after: null, limit });
-    repositories += 1;
-    tags.push(...(JSON.parse(page?.json ?? "[]") as string[]));
-    if (page?.more === true) return { repositories, tags, isComplete: false };
+  for (const { first, last } of runsOf(names, read)) {
+    const range = { start: tagsRange(first, null).start, end: tagsRange(last, null).end };
+    const left = tagsMax - tags.length;
+    const ids = await tagRecords.scanIds(reader, range, { limit: left + 1 });
+    // The range may include a repository that is being deleted.
+    for (const { repository, tag } of ids.slice(0, left)) if (read.has(repository)) tags.push(tag);
+    const unread = ids[left]?.repository;
+    if (unread === undefined) continue;
+    const reached = ids[left - 1]?.repository;
+    const repositories = [...read].filter((name) => name < unread || name === reached).length;
+    return { repositories, tags, isComplete: false };
   }
-  return { repositories, tags, isComplete: !more };
+  return { repositories: read.size, tags, isComplete: !more && read.size === selected.length };
+}
+
+/** Returns the runs of selected neighbours. The tags of a run are neighbours too, and need one read. */
+function runsOf(names: readonly RepositoryName[], selected: ReadonlySet<RepositoryName>) {
+  const runs: Record<"first" | "last", RepositoryName>[] = [];
+  for (const [at, name] of names.entries()) {
+    if (!selected.has(name)) continue;
+    const run = runs.at(-1);
+    if (run !== undefined && run.last === names[at - 1]) run.last = name;
+    else runs.push({ first: name, last: name });
+  }
+  return runs;
 }

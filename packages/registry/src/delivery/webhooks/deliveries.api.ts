@@ -2,7 +2,7 @@
 // Sampan's own routes that repeat or stop a delivery.
 
 import { err } from "@sampan/env";
-import type { Reader } from "@sampan/kv/txn";
+import type { Snapshot } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
 import {
   type ApiReply,
@@ -11,6 +11,8 @@ import {
   failed,
   type ListReply,
   type PageQuery,
+  pagedReply,
+  pageOf,
   pageQuery,
   projectParams,
   reply,
@@ -43,9 +45,17 @@ import {
   withPolicy,
 } from "./policies.api.ts";
 import type { Policy } from "./policy.core.ts";
-import { findDelivery, findMessage, scanDeliveries } from "./queues.store.ts";
+import {
+  findDelivery,
+  newestDeliveries,
+  scanDeliveries,
+  webhookDeliveries,
+  webhookMessages,
+} from "./queues.store.ts";
 
 const executionPath = `${policyPath}/executions/:execution`;
+/** A message may be large, and its memory is reserved only after it has been read. */
+const messagesAtOnce = 16;
 const id = { type: "integer" } as const;
 
 const params = pathParams({ ...policyParams.properties, execution: id });
@@ -173,34 +183,57 @@ function list<Shown>(
   { statuses, render }: { readonly statuses: readonly string[]; readonly render: Render<Shown> },
 ): Promise<ListReply<Shown>> {
   return withPolicy(context, request, async (reader, policy) => {
-    const summaries: ReturnType<typeof summaryOf>[] = [];
-    for await (const delivery of scanDeliveries(reader, policy)) {
-      const summary = summaryOf(delivery);
-      const isWanted = statuses.length === 0 || statuses.includes(summary.status.toLowerCase());
-      if (isWanted) summaries.push(summary);
-    }
-    const fields = ["id", "status", "event_type", "trigger", "start_time", "end_time"] as const;
-    summaries.sort((a, b) => b.id - a.id);
-    const page = listReply(request, summaries, fields);
+    const page = await findPage(reader, policy, request, statuses);
     // Without a list, it is a failure.
     if (!Array.isArray(page.body)) return page as ApiReply;
+    const ids = (page.body as { id: number }[]).map(({ id }) => ({
+      policy: policy.id,
+      delivery: id,
+    }));
     const body: Shown[] = [];
     let bytes = 0;
-    for (const { id } of page.body as typeof summaries) {
-      const found = await readWhole(reader, policy, id);
-      if (found === null) continue;
-      bytes += found.payload.length;
-      request.reserve(bytes);
-      body.push(render(found.delivery, found.payload, policy));
+    for (let start = 0; start < ids.length; start += messagesAtOnce) {
+      const some = ids.slice(start, start + messagesAtOnce);
+      const [deliveries, messages] = await Promise.all([
+        webhookDeliveries.readable.getMany(reader, some),
+        webhookMessages.getMany(reader, some),
+      ]);
+      for (const [at, delivery] of deliveries.entries()) {
+        const message = messages[at];
+        if (!delivery || !message) continue;
+        const payload = bodyOf(message, delivery.format, policy);
+        bytes += payload.length;
+        request.reserve(bytes);
+        body.push(render(delivery, payload, policy));
+      }
     }
     return { ...page, body };
   });
 }
 
-async function readWhole(reader: Reader, policy: Policy, id: number) {
-  const delivery = await findDelivery(reader, policy, id);
-  const message = await findMessage(reader, policy, id);
-  return delivery && message && { delivery, payload: bodyOf(message, delivery.format, policy) };
+/** Only a filter or another order needs the records of all deliveries. */
+async function findPage(
+  reader: Snapshot,
+  policy: Policy,
+  request: ApiRequest<unknown, PageQuery>,
+  statuses: readonly string[],
+): Promise<ListReply<{ readonly id: number }>> {
+  const { query, url } = request;
+  const isPlain = statuses.length === 0 && !query.q && !query.sort;
+  const newest = isPlain && (await newestDeliveries(reader, policy, query.page * query.page_size));
+  if (newest) {
+    const body = pageOf(newest.ids, query).map((id) => ({ id }));
+    return pagedReply(url, query, { total: newest.total, body });
+  }
+  const summaries: ReturnType<typeof summaryOf>[] = [];
+  for await (const delivery of scanDeliveries(reader, policy)) {
+    const summary = summaryOf(delivery);
+    const isWanted = statuses.length === 0 || statuses.includes(summary.status.toLowerCase());
+    if (isWanted) summaries.push(summary);
+  }
+  const fields = ["id", "status", "event_type", "trigger", "start_time", "end_time"] as const;
+  summaries.sort((a, b) => b.id - a.id);
+  return listReply(request, summaries, fields);
 }
 
 function apiExecution(delivery: Delivery, payload: string, policy: Policy): ApiWebhookExecution {

@@ -1,7 +1,7 @@
 // The queue of each target: adding deliveries, and reading them and the queue's state.
 
 import { errorCode } from "@sampan/env";
-import type { Reader, Transaction } from "@sampan/kv/txn";
+import { type Reader, type Snapshot, scanLimitMax, type Transaction } from "@sampan/kv/txn";
 import {
   fields,
   findRow,
@@ -302,10 +302,38 @@ export async function findAt(
   return entry === null ? null : await findDelivery(reader, queue.policy, entry.id);
 }
 
+/** The deliveries of one target that a list shows. */
+const listedMax = historyMax + backlogMax;
+
+/**
+ * Returns the IDs of the newest deliveries and the number of all, without reading any. Returns null if a
+ * burst makes `scanDeliveries` leave some out.
+ */
+export async function newestDeliveries(
+  reader: Snapshot,
+  policy: Policy,
+  limit: number,
+): Promise<{ readonly ids: number[]; readonly total: number } | null> {
+  if (limit > scanLimitMax) return null;
+  const queues = await Promise.all(
+    policy.targets.map(async ({ id }) => {
+      const range = queuePositions.range({ targetId: id });
+      const [{ total }, rows] = await Promise.all([
+        reader.count(range, { skip: 0, limit: 0 }),
+        limit === 0 ? [] : queuePositions.readable.scan(reader, range, { limit, reverse: true }),
+      ]);
+      return { total, ids: rows.map(({ value }) => value.id) };
+    }),
+  );
+  if (queues.some(({ total }) => total > listedMax)) return null;
+  const ids = queues.flatMap((queue) => queue.ids).sort((a, b) => b - a);
+  return { ids: ids.slice(0, limit), total: queues.reduce((sum, { total }) => sum + total, 0) };
+}
+
 /** Yields each target's history and the front of its queue, because a burst is too long to list. */
 export async function* scanDeliveries(reader: Reader, policy: Policy): AsyncGenerator<Delivery> {
   for (const { id } of policy.targets) {
-    let left = historyMax + backlogMax;
+    let left = listedMax;
     const range = queuePositions.range({ targetId: id });
     for await (const page of queuePositions.readable.pages(oneSnapshot(reader), range, {
       limit: 1_000,

@@ -2,6 +2,7 @@
 // jobs is Sampan's own.
 
 import { hostname } from "node:os";
+import type { Snapshot } from "@sampan/kv/txn";
 import {
   type ApiReply,
   type ApiRequest,
@@ -147,17 +148,18 @@ export const jobServiceRoutes = [
     schema: { reply: arrayOf(jobQueueSchema) },
     async handle(context) {
       const nowMs = context.env.clock.now();
-      const body = await read(context, async (reader) => {
-        const queues: ApiJobQueue[] = [];
-        for (const kind of queuesOf(context)) {
-          const status = await context.jobs.readQueue(reader, kind, nowMs);
-          const latency = Math.floor(status.latencyMs / 1_000);
-          const queue = { job_type: kind, count: status.count, latency, paused: status.isPaused };
-          const hold = await context.jobs.readHeld(reader, kind);
-          queues.push(hold === null ? queue : { ...queue, hold });
-        }
-        return queues;
-      });
+      async function readQueue(reader: Snapshot, kind: string): Promise<ApiJobQueue> {
+        const [status, hold] = await Promise.all([
+          context.jobs.readQueue(reader, kind, nowMs),
+          context.jobs.readHeld(reader, kind),
+        ]);
+        const latency = Math.floor(status.latencyMs / 1_000);
+        const queue = { job_type: kind, count: status.count, latency, paused: status.isPaused };
+        return hold === null ? queue : { ...queue, hold };
+      }
+      const body = await read(context, (reader) =>
+        Promise.all(queuesOf(context).map((kind) => readQueue(reader, kind))),
+      );
       return reply(200, body);
     },
   }),

@@ -9,6 +9,7 @@ import {
   lineUpForNumber,
   readReasonToWait,
   runTransaction,
+  scanValues,
   waitingText,
   withSnapshot,
 } from "../../base/index.ts";
@@ -22,6 +23,7 @@ import {
   listTasks,
   putExecution,
   readLogPieces,
+  replicationExecutions,
 } from "./executions/executions.store.ts";
 import { dryRun } from "./policies/dry-run.ts";
 import { findPolicy, listPolicies, replicationJob } from "./policies/policies.store.ts";
@@ -57,12 +59,19 @@ export function createReplication(env: Env, deps: OperationDeps): Replication {
     stop: (executionId, by) => stop(store, executionId, by).finally(wake),
     listExecutions: (policyId) =>
       read(async (reader) => {
-        const policies = (await listReadable(reader)).filter(({ id }) => id === (policyId ?? id));
-        const lists = policies.map(async ({ id }) => {
-          const executions = await listExecutions(reader, id, { index: "all" });
-          return await Promise.all(executions.map((execution) => withDelay(reader, execution)));
-        });
-        return (await Promise.all(lists)).flat().sort((a, b) => b.id - a.id);
+        const [policies, all] = await Promise.all([
+          listReadable(reader),
+          policyId === null
+            ? Array.fromAsync(
+                scanValues(reader, replicationExecutions, replicationExecutions.range(), {
+                  skipsDamaged: true,
+                }),
+              )
+            : listExecutions(reader, policyId, { index: "all" }),
+        ]);
+        const ids = new Set(policies.map(({ id }) => id));
+        const executions = all.filter((each) => ids.has(each.policyId)).sort((a, b) => b.id - a.id);
+        return await Promise.all(executions.map((execution) => withDelay(reader, execution)));
       }),
     findExecution: (id) =>
       read(async (reader) => {

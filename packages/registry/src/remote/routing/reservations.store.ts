@@ -39,9 +39,9 @@ export async function listReservations(reader: Snapshot): Promise<Reservation[]>
   }
   const found = [...kinds].map(([name, kind]) => ({ kind, name }));
   for (const kind of ["local", "routed"] as const) {
-    for await (const name of localNamesOf(reader, localKinds[kind])) {
-      if (!(await projectRecords.has(reader, name as ProjectName))) found.push({ kind, name });
-    }
+    const names = (await Array.fromAsync(localNamesOf(reader, localKinds[kind]))) as ProjectName[];
+    const exists = await projectRecords.hasMany(reader, names);
+    for (const [at, name] of names.entries()) if (!exists[at]) found.push({ kind, name });
   }
   return found;
 }

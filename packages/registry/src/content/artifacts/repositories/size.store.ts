@@ -6,7 +6,7 @@ import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { hasRows } from "../../../base/index.ts";
 import { locateBlobs } from "../../manifests/batch-lookups.ts";
 import { describeManifest, manifestLinks } from "../../manifests/manifest-records.ts";
-import { blobLinks, referenceRows, referencesFrom } from "../../references.ts";
+import { blobLinks, openReferences, referenceRows, referencesFrom } from "../../references.ts";
 import { holdersPrefix } from "../../trash/entries/keys.store.ts";
 
 /** Bytes, by what else uses them: nothing, only entries of the recycle bin, or another repository. */
@@ -24,8 +24,6 @@ export const firstPosition: Position = { kind: "blob", after: null };
 export type Total = Record<"bytes" | "manifests" | "blobs", number>;
 
 const linksPage = 50;
-/** Most digests have fewer references, and so need one read. */
-const referencesPage = 8;
 
 /** Adds one page of links to `sizes`. Returns null after the last page. */
 export async function measurePage(
@@ -92,13 +90,8 @@ async function findUse(
   const all = referenceRows.range({ digest, kind });
   const own = referenceRows.range({ digest, kind, repository });
   const holds = referencesFrom(digest, kind, holdersPrefix(null)).start;
-  const first = await reader.scan(all, { limit: referencesPage, keysOnly: true });
-  const has = async ({ start, end }: Range) => {
-    const next = first.find(({ key }) => Buffer.compare(key, start) >= 0);
-    if (next !== undefined) return end === null || Buffer.compare(next.key, end) < 0;
-    if (first.length < referencesPage) return false;
-    return hasRows(reader, { start, end });
-  };
+  const firstIn = await openReferences(reader, { digest, kind });
+  const has = async (part: Range) => (await firstIn(part)) !== null;
   if (!(await has(own))) return null;
   if (await has({ start: all.start, end: own.start })) return "shared";
   if (await has({ start: own.end ?? holds, end: holds })) return "shared";

@@ -70,7 +70,13 @@ export async function* entriesToPurge(
   { project, manifests = [] }: Pick<Purge, "project" | "manifests">,
 ): AsyncGenerator<TrashEntry> {
   const { projectId } = filter;
+  const isWhole = selectsWholeRepositories(filter);
   for await (const match of pagedEntries(store, { ...filter, ...anyRole })) {
+    // The others of the repository match too, so there is no need to search for them.
+    if (isWhole) {
+      yield match;
+      continue;
+    }
     const { path } = match;
     const { digest = match.digest } = filter;
     const children: Digest[] = [];
@@ -159,6 +165,11 @@ function isLeasePurged(
   if (lease.projectId !== projectId || lease.path !== path) return false;
   if (blobs.has(lease.digest)) return true;
   return repositories?.all !== false && Object.values(narrower).every((each) => each === undefined);
+}
+
+function selectsWholeRepositories(filter: EntryFilter): boolean {
+  const { projectId, repositories, path, orChild, orAccessory, ...narrowing } = filter;
+  return Object.values(narrowing).every((value) => value === undefined);
 }
 
 async function* pagedEntries(store: Store, filter: EntryFilter): AsyncGenerator<TrashEntry> {

@@ -273,6 +273,33 @@ export async function* membersOf(reader: Reader, of: EntryOf): AsyncGenerator<Tr
   for await (const { value } of rowsIn(reader, range)) yield entryMembers.decode(value);
 }
 
+/** The keys that `memberPages` reads at once, unless it is given more entries than that. */
+const memberKeysMax = 1_024;
+
+/**
+ * Yields the readable members of many entries, with one read for each page. Positions have no gaps, so each
+ * read asks for the next few of every entry that has not ended.
+ */
+export async function* memberPages<Of extends EntryOf>(
+  reader: Reader,
+  entries: readonly Of[],
+): AsyncGenerator<{ readonly entry: Of; readonly member: TrashMember }[]> {
+  const members = entryMembers.withFallback("unreadable");
+  for (let open = entries, start = 0; open.length > 0;) {
+    const count = Math.min(start + 2, Math.ceil(memberKeysMax / open.length));
+    const positions = Array.from({ length: count }, (_, at) => start + at);
+    const ids = open.flatMap((entry) => positions.map((position) => ({ ...entry, position })));
+    const found = await members.getMany(reader, ids);
+    yield open.flatMap((entry, at) =>
+      found
+        .slice(at * count, (at + 1) * count)
+        .flatMap((member) => (member === null || member === "unreadable" ? [] : { entry, member })),
+    );
+    open = open.filter((_, at) => found[(at + 1) * count - 1] !== null);
+    start += count;
+  }
+}
+
 /** Yields the tags of one member, or of all members if `digest` is null. Skips unreadable ones. */
 export async function* entryTagsOf(
   reader: Reader,

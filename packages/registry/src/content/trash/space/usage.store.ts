@@ -1,11 +1,12 @@
 // Measures what the recycle bin holds. Content counts for the first member in the order of its
 // references, so a shared layer counts once without a set of all digests in memory.
 
-import type { Reader, Store } from "@sampan/kv/txn";
+import { forEachConcurrently } from "@sampan/env/async";
+import type { Key, Reader, Store } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import { hasRows, ignoreUnreadable, rowsIn, withSnapshot } from "../../../base/index.ts";
+import { rowsIn, withSnapshot } from "../../../base/index.ts";
 import { locateBlobs } from "../../manifests/batch-lookups.ts";
-import { referenceRows } from "../../references.ts";
+import { openReferences, referenceRows } from "../../references.ts";
 import {
   type EntryOf,
   holderOf,
@@ -13,7 +14,12 @@ import {
   holdKeys,
   startingWith,
 } from "../entries/keys.store.ts";
-import { entriesRange, listedEntries, membersOf } from "../entries/records.store.ts";
+import {
+  entriesRange,
+  listedEntries,
+  memberPages,
+  type TrashMember,
+} from "../entries/records.store.ts";
 
 export interface Usage {
   entries: number;
@@ -25,6 +31,8 @@ export interface Usage {
 export const noUsage = (): Usage => ({ entries: 0, bytes: 0, reclaimableBytes: 0 });
 
 const entriesPage = 64;
+/** The digests whose references are read together. */
+const digestsAtOnce = 128;
 const first = { limit: 1, keysOnly: true };
 
 /** Measures one project's bin, or all bins if `projectId` is null. Yields the total after each page. */
@@ -34,8 +42,11 @@ export async function* measure(store: Store, projectId: number | null): AsyncGen
   for (let range = all; ;) {
     const last = await withSnapshot(store, async (reader) => {
       const entries = await listedEntries.scanIds(reader, range, { limit: entriesPage });
-      for (const entry of entries)
-        await addEntry(reader, entry, projectId, usage).catch(ignoreUnreadable);
+      usage.entries += entries.length;
+      for await (const page of memberPages(reader, entries)) {
+        const held = page.flatMap(({ entry, member }) => holdsOf(entry, member));
+        await addHeld(reader, held, projectId, usage);
+      }
       return entries[entriesPage - 1];
     });
     yield { ...usage };
@@ -44,27 +55,54 @@ export async function* measure(store: Store, projectId: number | null): AsyncGen
   }
 }
 
-async function addEntry(reader: Reader, entry: EntryOf, projectId: number | null, usage: Usage) {
-  usage.entries += 1;
-  for await (const member of membersOf(reader, entry)) {
-    const keys = holdKeys(entry, member);
-    const stored = [member, ...(await locateBlobs(reader, member.blobs))];
-    const digests = [member.digest, ...member.blobs];
-    for (const [index, digest] of digests.entries()) {
-      const all = referenceRows.range({ digest, kind: index === 0 ? "content" : "blob" });
-      // The references of entries sort after those of repositories.
-      const holds = startingWith(all, holdersPrefix(projectId));
-      const [counted] = await reader.scan(holds, first);
-      const own = keys[index];
-      if (counted === undefined || own === undefined) continue;
-      if (Buffer.compare(counted.key, own) !== 0 || digests.indexOf(digest) < index) continue;
-      const bytes = stored[index]?.bytes ?? 0;
-      usage.bytes += bytes;
-      if (await hasRows(reader, { start: all.start, end: holds.start })) continue;
-      const later = projectId === null ? null : holds.end;
-      if (later !== null && (await hasRows(reader, { start: later, end: all.end }))) continue;
-      usage.reclaimableBytes += bytes;
-    }
+/** A member's reference to its content or to a blob. The size of a blob is not in the member. */
+interface Hold {
+  readonly digest: Digest;
+  readonly kind: "content" | "blob";
+  readonly key: Key;
+  readonly bytes: number | null;
+}
+
+function holdsOf(entry: EntryOf, member: TrashMember): Hold[] {
+  return holdKeys(entry, member).map((key, at) => {
+    const blob = member.blobs[at - 1];
+    return blob === undefined
+      ? { digest: member.digest, kind: "content", key, bytes: member.bytes }
+      : { digest: blob, kind: "blob", key, bytes: null };
+  });
+}
+
+/** Reads the references of each digest once, however many of the members share it. */
+async function addHeld(
+  reader: Reader,
+  held: readonly Hold[],
+  projectId: number | null,
+  usage: Usage,
+) {
+  const groups = [...Map.groupBy(held, ({ kind, digest }) => `${kind} ${digest}`).values()];
+  const counted: (Hold & { readonly isReclaimable: boolean })[] = [];
+  await forEachConcurrently(groups, digestsAtOnce, async (group) => {
+    const { digest, kind } = group[0] as Hold;
+    const all = referenceRows.range({ digest, kind });
+    // The references of entries sort after those of repositories.
+    const holds = startingWith(all, holdersPrefix(projectId));
+    const firstIn = await openReferences(reader, { digest, kind });
+    const firstKey = await firstIn(holds);
+    const hold = group.find(({ key }) => firstKey !== null && Buffer.compare(key, firstKey) === 0);
+    if (hold === undefined) return;
+    const later = projectId === null ? null : holds.end;
+    const other =
+      (await firstIn({ start: all.start, end: holds.start })) ??
+      (later && (await firstIn({ start: later, end: all.end })));
+    counted.push({ ...hold, isReclaimable: other === null });
+  });
+  const digests = counted.filter(({ kind }) => kind === "blob").map(({ digest }) => digest);
+  const blobs = await locateBlobs(reader, digests);
+  const blobBytes = new Map(digests.map((digest, at) => [digest, blobs[at]?.bytes]));
+  for (const hold of counted) {
+    const bytes = hold.bytes ?? blobBytes.get(hold.digest) ?? 0;
+    usage.bytes += bytes;
+    if (hold.isReclaimable) usage.reclaimableBytes += bytes;
   }
 }
 

@@ -108,8 +108,10 @@ export async function listExecutions(
 ): Promise<ReplicationExecution[]> {
   const range = indexes[index].range({ policy: policyId });
   const rows = await indexes[index].scanIds(reader, range, { limit, reverse: true });
-  const found = rows.map(({ execution }) => replicationExecutions.readable.get(reader, execution));
-  return (await Promise.all(found)).flatMap((execution) => execution ?? []);
+  const ids = rows.map(({ execution }) => execution);
+  return (await replicationExecutions.readable.getMany(reader, ids)).flatMap(
+    (found) => found ?? [],
+  );
 }
 
 type Start = Pick<ReplicationExecution, "policyId" | "trigger" | "operator" | "startMs">;

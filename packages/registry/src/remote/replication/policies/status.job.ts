@@ -1,11 +1,13 @@
 // How far a policy is behind, for the API and the metrics.
 
 import type { Env } from "@sampan/env";
+import { forEachConcurrently } from "@sampan/env/async";
 import type { Reader, Snapshot, Store } from "@sampan/kv/txn";
 import {
   type Backlog,
   findCursor,
   type HoldReason,
+  hasRows,
   type Loop,
   loop,
   readEvents,
@@ -29,6 +31,7 @@ import { followsEvents, type Policy } from "./policy.core.ts";
 
 const failuresShownMax = 20;
 const unreadEventsMax = 100;
+const policiesAtOnce = 32;
 const metricsMs = 5_000;
 
 /** Returns why some of the queued changes may wait, or null. */
@@ -85,18 +88,25 @@ export async function readStatus(
 export async function readBacklog(reader: Snapshot, nowMs: number): Promise<Backlog> {
   let count = 0;
   let latencyMs = 0;
-  for (const policy of await listPolicies(reader, { skipsDamaged: true })) {
-    if (!policy.enabled) continue;
-    const { pending, failing, lagMs, isPaused } = await readStatus(reader, policy, nowMs);
-    count += pending - failing;
-    if (pending > failing) latencyMs = Math.max(latencyMs, lagMs);
-    if (!isPaused) continue;
+  const [policies, isPaused] = await Promise.all([
+    listPolicies(reader, { skipsDamaged: true }),
+    isQueuePaused(reader),
+  ]);
+  const enabled = policies.filter((policy) => policy.enabled);
+  await forEachConcurrently(enabled, policiesAtOnce, async (policy) => {
+    // Most policies are up to date, and a change in the other queue has failed and is not counted.
+    if (await hasRows(reader, changeQueues.pending.range({ policy: policy.id }))) {
+      const { pending, failing, lagMs } = await readStatus(reader, policy, nowMs);
+      count += pending - failing;
+      if (pending > failing) latencyMs = Math.max(latencyMs, lagMs);
+    }
+    if (!isPaused) return;
     for (const { trigger, startMs } of await listExecutions(reader, policy.id, { index: "open" })) {
       if (trigger === "event_based") continue;
       count += 1;
       latencyMs = Math.max(latencyMs, nowMs - startMs);
     }
-  }
+  });
   return { count, latencyMs };
 }
 

@@ -1,0 +1,177 @@
+// Counts what reading routes ask of the store while their lists grow. `npm run bench -- growth` finds
+// the routes that need such a test.
+
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { type TestContext, test } from "node:test";
+import { admin } from "./access/api/testing/api-world.ts";
+import { type MatrixWorld, withRegistry } from "./access/api/testing/matrix-world.ts";
+import type { StoreCounts } from "./base/meta/testing/counting-store.ts";
+import { pushImage, repository, testImage, value } from "./base/meta/testing/meta-world.ts";
+import { runOn } from "./content/running/testing/nodes.ts";
+import { saveTrashSettings } from "./content/trash/period/period.store.ts";
+import type { Message } from "./delivery/webhooks/formats.core.ts";
+import { listPolicies } from "./delivery/webhooks/policies.store.ts";
+import { enqueue } from "./delivery/webhooks/queues.store.ts";
+
+const [few, many] = [4, 24];
+
+function createScene(world: MatrixWorld) {
+  async function call(method: string, path: string, json?: object) {
+    const body = json === undefined ? null : JSON.stringify(json);
+    const answer = await world.send({ method, path: `/api/v2.0${path}`, body }, admin);
+    assert.ok(answer.status < 300, `${method} ${path}: ${answer.text}`);
+    const total = Number(answer.headers.get("x-total-count"));
+    return { total, json: answer.text === "" ? null : JSON.parse(answer.text) };
+  }
+  const cost = (path: string) => call("GET", path).then(() => world.count(() => call("GET", path)));
+  return {
+    ...world,
+    call,
+    /** Returns the reads, and the keys that they cover, that each item beyond the first few adds to a route. */
+    async growth(paths: readonly string[], add: (at: number) => Promise<unknown>) {
+      const costs: StoreCounts[] = [];
+      for (let at = 1; at <= many; at++) {
+        await add(at);
+        if (at === few || at === many) for (const path of paths) costs.push(await cost(path));
+      }
+      return costs.splice(paths.length).map((large, at) => {
+        const small = costs[at] ?? assert.fail();
+        const keys = large.gets + large.rows - small.gets - small.rows;
+        return { reads: (large.reads - small.reads) / (many - few), keys: keys / (many - few) };
+      });
+    },
+  };
+}
+
+type Scene = ReturnType<typeof createScene>;
+type Growth = Awaited<ReturnType<Scene["growth"]>>;
+
+function check(name: string, body: (scene: Scene, t: TestContext) => Promise<void>): void {
+  test(name, (t) => withRegistry((world) => body(createScene(world), t)));
+}
+
+const none = { reads: 0, keys: 0 };
+const readsOf = (growth: Growth) => growth.map(({ reads }) => reads);
+
+async function addDeleted({ store, call }: Scene, at: number) {
+  value(await saveTrashSettings(store, { retentionMs: 3_600_000 }));
+  const image = testImage(`old-${at}`, { layers: ["shared"] });
+  await pushImage(store, repository("team/old"), image);
+  await call("DELETE", `/projects/team/repositories/old/artifacts/${image.digest}`);
+  return image;
+}
+
+check("the size of a recycle bin takes one read for each digest of its own", async (scene) => {
+  const paths = ["/system/trash/status", "/projects/team/trash/status"];
+  const growth = await scene.growth(paths, (at) => addDeleted(scene, at));
+  // An entry has its own manifest and config. The shared layer adds a read or two in all.
+  assert.deepEqual(readsOf(growth).map(Math.round), [2, 2]);
+});
+
+check("the running images of a recycle bin take no read for each entry", async (scene) => {
+  const path = "/projects/team/trash/in-use?all=true";
+  const running = await addDeleted(scene, 0);
+  await runOn(scene, "node", [running]);
+  assert.deepEqual(readsOf(await scene.growth([path], (at) => addDeleted(scene, at))), [0]);
+  const { images } = (await scene.call("GET", path)).json;
+  assert.deepEqual([images.length, images[0].digest], [1, running.digest]);
+});
+
+check("the bin finds a running image among many members of one entry", async (scene) => {
+  const { store, call } = scene;
+  const subject = testImage("subject");
+  const referrers = Array.from({ length: many }, (_, at) => testImage(`note-${at}`, { subject }));
+  for (const image of [subject, ...referrers])
+    await pushImage(store, repository("team/old"), image);
+  await addDeleted(scene, 0);
+  await call("DELETE", `/projects/team/repositories/old/artifacts/${subject.digest}`);
+  await runOn(scene, "node", referrers);
+  assert.equal((await call("GET", "/projects/team/trash/in-use?all=true")).json.total, many);
+});
+
+check("a page of a webhook's deliveries reads only those deliveries", async (scene) => {
+  const { store, call, growth, team } = scene;
+  // No loop runs, so nothing is sent.
+  const targets = ["a", "b"].map((name) => ({ type: "http", address: `https://${name}.invalid/` }));
+  const body = { name: "hook", enabled: true, event_types: ["PUSH_ARTIFACT"], targets };
+  await call("POST", "/projects/team/webhook/policies", body);
+  const payload = { type: "PUSH_ARTIFACT", occur_at: 0, operator: "admin", event_data: {} };
+  const message = { uuid: "", payload } as Message;
+  const add = () =>
+    store.transact(async (transaction) => {
+      const [policy = assert.fail()] = await listPolicies(transaction, team.id);
+      for (const target of policy.targets)
+        await enqueue(transaction, { policy, target }, message, { trigger: "EVENT", nowMs: 0 });
+    });
+  const path = "/projects/team/webhook/policies/1/executions?page_size=3";
+  const jobs = "/projects/team/webhook/jobs?policy_id=1&page_size=3";
+  assert.deepEqual(await growth([path, jobs], add), [none, none]);
+  for (const page of [1, 2, 16, 17]) {
+    const sorted = await call("GET", `${path}&page=${page}&sort=-id`);
+    assert.deepEqual(await call("GET", `${path}&page=${page}`), sorted);
+  }
+});
+
+check("a page of robots, and the search for one name, read only those robots", async (scene) => {
+  const { call, growth, team } = scene;
+  const access = [{ resource: "repository", action: "pull" }];
+  const permissions = [{ kind: "project", namespace: "team", access }];
+  const path = `/robots?page_size=3&q=Level=project,ProjectID=${team.id}`;
+  const add = (at: number) =>
+    call("POST", "/robots", { name: `ci-${at}`, level: "project", permissions });
+  assert.deepEqual(await growth([path, `${path},name=team%2Bci-2`], add), [none, none]);
+  for (const query of ["page=2", "page=9", "page=999999999999"]) {
+    assert.deepEqual(
+      await call("GET", `${path}&${query}`),
+      await call("GET", `${path}&${query}&sort=name`),
+    );
+  }
+  const totals = [];
+  for (const name of ["team%2Bci-2", "ci-2", "other%2Bci-2", "%00"])
+    totals.push((await call("GET", `${path},name=${name}`)).total);
+  assert.deepEqual(totals, [1, 0, 0, 0]);
+  assert.equal((await call("GET", path.replace("=3", "=0"))).json.length, many);
+});
+
+check("the matches of a rule take one read for neighbouring repositories", async (scene) => {
+  const { store, call, growth } = scene;
+  const paths = ["/projects/team/rule-matches", "/replication/rule-matches"];
+  const add = (at: number) =>
+    pushImage(store, repository(`team/app-${at}`), testImage("one"), ["a", "b"]);
+  assert.deepEqual(readsOf(await growth(paths, add)), [0, 0]);
+  const { json } = await call("GET", `${paths[0]}?repositories=*2&tags=a`);
+  assert.deepEqual([json.repositories, json.tags, json.complete], [3, 3, true]);
+});
+
+check("the reserved names take no read for each project", async ({ call, growth }) => {
+  const add = (at: number) => call("POST", "/projects", { project_name: `project-${at}` });
+  assert.deepEqual(readsOf(await growth(["/reserved-names"], add)), [0]);
+});
+
+check(
+  "a replication policy adds one read to the queues, and none to the executions",
+  async (scene, t) => {
+    const { call, growth } = scene;
+    const server = createServer((_, response) => response.end("{}"));
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    t.after(() => server.close().closeAllConnections());
+    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    await call("POST", "/registries", { name: "other", type: "docker-registry", url });
+    async function add(id: number): Promise<void> {
+      const policy = { name: `policy-${id}`, enabled: true, dest_registry: { id: 1 } };
+      await call("POST", "/replication/policies", { ...policy, trigger: { type: "manual" } });
+      if (id <= few) await call("POST", "/replication/executions", { policy_id: id });
+    }
+    assert.deepEqual(
+      readsOf(await growth(["/jobservice/queues", "/replication/executions"], add)),
+      [1, 0],
+    );
+    const totals = [];
+    for (const query of ["", "policy_id=2", `policy_id=${many}`])
+      totals.push((await call("GET", `/replication/executions?${query}`)).total);
+    assert.deepEqual(totals, [few, 1, 0]);
+  },
+);
