@@ -30,7 +30,7 @@ function createScene(world: MatrixWorld) {
   return {
     ...world,
     call,
-    /** Returns the reads, and the keys that they cover, that each item beyond the first few adds to a route. */
+    /** Returns the reads and keys that each item beyond the first few adds to each route. */
     async growth(paths: readonly string[], add: (at: number) => Promise<unknown>) {
       const costs: StoreCounts[] = [];
       for (let at = 1; at <= many; at++) {

@@ -142,10 +142,13 @@ test("a user's password is generated and shown once, typed twice, or piped in", 
 test("a robot belongs to its one project, or to the system", async (context) => {
   const secret = { id: 5, name: "robot$team-a+ci", secret: "s3cret", expires_at: -1 };
   const robot = { ...secret, disable: false, permissions: [] };
-  const ofProject = "GET /robots?q=Level%3Dproject%2CProjectID%3D7%2Cname%3Dteam-a%2Bci&page_size=100";
+  const ofProject =
+    "GET /robots?q=Level%3Dproject%2CProjectID%3D7%2Cname%3Dteam-a%2Bci&page_size=100";
   const check = await checker(context, {
     "POST /robots": { status: 201, body: JSON.stringify(secret) },
     [ofProject]: [robot],
+    [ofProject.replace("%2Bci", "%2Bno")]: [],
+    [ofProject.replace("%2Cname%3Dteam-a%2Bci", "")]: [robot],
     "PUT /robots/5": done,
     "PATCH /robots/5": { secret: "n3w" },
   });
