@@ -118,7 +118,7 @@ test("Dragonfly's flags label a download, or are ignored with a warning", async 
 
 test("--include-files selects paths, patterns and directories", async () => {
   const flags = { output: "out", includeFiles: ["*.json", "sub/", "x/a.bin"] };
-  const { directory } = await readRequest("s3://bucket/", flags, {});
+  const { directory } = await readRequest("s3://bucket/", flags, createTestTerminal());
   const paths = ["a.json", "sub/b/c", "x/a.bin", "a.bin", "x/a.json", "subway"];
   assert.deepEqual(
     paths.filter((path) => directory?.include?.(path)),
@@ -128,7 +128,11 @@ test("--include-files selects paths, patterns and directories", async () => {
 
 test("a flag overrides its variable, and only a named agent is required", async () => {
   const variables = { DFGET_TIMEOUT: "1m", DFGET_RATE_LIMIT: "2M/s", DFGET_STORAGE_REGION: "eu" };
-  const request = await readRequest("s3://bucket/key", { timeout: "0" }, variables);
+  const request = await readRequest(
+    "s3://bucket/key",
+    { timeout: "0" },
+    createTestTerminal({ environment: variables }),
+  );
   assert.deepEqual([request.timeoutMs, request.rate, request.s3.region], [null, 2 ** 21, "eu"]);
   assert.deepEqual(request.agent, { address: "127.0.0.1:4001", required: false });
 });

@@ -20,7 +20,8 @@ function defineGet(command: Command, terminal: Terminal, name: string): Command 
   return (
     command
       .description(
-        "Download a file from HTTP(S), FTP(S), S3 or Hugging Face. The download goes through " +
+        "Download files from HTTP(S), FTP(S), S3, Hugging Face or an OCI registry. " +
+          "The download goes through " +
           "this node's agent if there is one, else through a temporary peer if --supernode is " +
           "given, else directly to the source. Run the same command again to resume it.",
       )
@@ -49,7 +50,7 @@ function defineGet(command: Command, terminal: Terminal, name: string): Command 
       )
       .option(
         "--max-files <N>",
-        "refuse a directory with more files (default: 100; 10000 for hf://)",
+        "refuse a directory with more files (default: 100; 10000 for hf:// and oci://)",
       )
       .option("--max-concurrent-requests <N>", "files to download at once (default: 5)")
       .optionsGroup("Swarm:")
@@ -77,6 +78,9 @@ function defineGet(command: Command, terminal: Terminal, name: string): Command 
       .option("--hf-revision <REVISION>", "branch, tag or commit (default: main)")
       .option("--hf-token <TOKEN>", "token for a private or gated repository [HF_TOKEN]")
       .option("--hf-base-url <URL>", "URL of the Hub or a mirror [HF_ENDPOINT]")
+      .optionsGroup("Artifacts and models (oci://REGISTRY/REPOSITORY[:TAG|@DIGEST]):")
+      .option("--plain-http", "use HTTP without TLS if there is no agent")
+      .option("--ca-file <FILE>", "PEM file of CAs to trust if there is no agent")
       .optionsGroup("Options:")
       // The first version of Dragonfly spells the URL and the output like this.
       .addOption(new Option("-u, --url <URL>").hideHelp())
@@ -97,6 +101,7 @@ DFGET_STORAGE_REGION. See \`sampan docs dfget\`.
 Examples:
   ${name} https://example.com/model.bin -O model.bin --digest sha256:…
   ${name} s3://models/v3/ -O models --recursive
+  ${name} oci://registry.example.com/models/llm:8b -O llm
   ${name} ftp://example.com/a.iso --supernode s1:8002 --token join_…`;
 }
 

@@ -73,7 +73,6 @@ export function createReport(terminal: Terminal, options: ReportOptions): Report
   return {
     counts,
     planned: (files, route) => {
-      counts.files = files;
       const what = files === 1 ? options.source : `${files} files of ${options.source}`;
       say("err", `downloading ${what} ${route}`);
       if (options.showsProgress && terminal.errorColumns() !== null) draw();
@@ -90,11 +89,14 @@ export function createReport(terminal: Terminal, options: ReportOptions): Report
       },
       notice: (message) => say("err", `${output}: ${message}`),
     }),
+    unpacking: (archive) => void active.delete(archive),
     finished: (output, outcome) => {
+      counts.files += 1;
       active.delete(output);
       if (outcome.kind === "saved") {
         say("out", `saved ${output} (${formatBytes(outcome.bytes)})`);
-        if (outcome.bytes > 0) say("err", `${output}: ${describeOrigins(outcome)}`);
+        if (outcome.bytes > 0 && !outcome.isUnpacked)
+          say("err", `${output}: ${describeOrigins(outcome)}`);
       } else if (outcome.kind === "exists") {
         say("out", `skipped ${output}: it exists; use --overwrite to replace it`);
       } else {

@@ -7,6 +7,7 @@ import type { LogLevel } from "@sampan/env/node";
 import { parseBoolean, parseDuration, parseSize } from "@sampan/env/parse";
 import { type Dfget, parseFileDigest, parseIncludes, signatureOf } from "@sampan/server/dfget";
 import { InvalidArgumentError } from "commander";
+import type { ArtifactFlags } from "../artifact/get-request.ts";
 import { CommandFailure } from "../failure.ts";
 import { cleanSecret, expectParsed, parseHostPort, rejectUnused } from "../input.ts";
 import { readJoinToken } from "../secret-source.ts";
@@ -16,6 +17,7 @@ import { type HubFlag, hubFlags, readHubRequest } from "./hub-request.ts";
 
 type TextFlag =
   | HubFlag
+  | "caFile"
   | "timeout"
   | "rateLimit"
   | "connections"
@@ -38,7 +40,7 @@ export type GetFlags = Readonly<
     Record<TextFlag | "url" | "output" | "o" | "digest" | "token" | "joinTokenFile", string> &
       Record<"header" | "filteredQueryParam" | "includeFiles" | "supernode", readonly string[]> &
       Record<"overwrite" | "recursive" | "disableBackToSource" | "progress", boolean> &
-      Record<"forceHardLink" | "transferFromDfdaemon" | "console", boolean>
+      Record<"forceHardLink" | "transferFromDfdaemon" | "console" | "plainHttp", boolean>
   >
 >;
 
@@ -48,7 +50,7 @@ export interface GetRequest extends Dfget {
 }
 
 const defaultAgent = "127.0.0.1:4001";
-const schemes = ["http:", "https:", "ftp:", "ftps:", "s3:", "hf:"];
+const schemes = ["http:", "https:", "ftp:", "ftps:", "s3:", "hf:", "oci:"];
 const connectionsMax = 32;
 const concurrentFilesMax = 64;
 const filesMax = 1_000_000;
@@ -61,8 +63,9 @@ const timeoutMsMax = 24 * 86_400_000;
 export async function readRequest(
   argument: string | undefined,
   flags: GetFlags,
-  environment: Terminal["environment"],
+  terminal: Terminal,
 ): Promise<GetRequest> {
+  const { environment } = terminal;
   const text = (name: TextFlag) => flags[name] ?? cleanSecret(environment[variableOf(name)]);
   const read = <Value>(name: TextFlag, fallback: string, parse: (text: string) => Value): Value => {
     const origin = flags[name] === undefined ? variableOf(name) : flagOf(name);
@@ -76,8 +79,10 @@ export async function readRequest(
   if (argument !== undefined) rejectUnused({ "--url": flags.url }, "beside a URL argument");
   const url = parseUrl(argument ?? flags.url);
   const hub = url.protocol === "hf:" ? await readHubRequest(url, text, environment) : undefined;
-  const isDirectory = flags.recursive === true || hub?.path === "" || url.pathname.endsWith("/");
-  if (flags.recursive === true && !url.pathname.endsWith("/")) url.pathname += "/";
+  const isArtifact = url.protocol === "oci:";
+  const isTree = flags.recursive === true || hub?.path === "" || url.pathname.endsWith("/");
+  const isDirectory = isArtifact || isTree;
+  if (flags.recursive === true && !isArtifact && !url.pathname.endsWith("/")) url.pathname += "/";
   const given = (names: readonly (keyof GetFlags)[]) =>
     Object.fromEntries(names.map((name) => [flagOf(name), flags[name]]));
   if (isDirectory) rejectUnused(given(["digest"]), "on a directory");
@@ -89,6 +94,13 @@ export async function readRequest(
   if (url.protocol !== "s3:") rejectUnused(given(storageFlags), "without an s3:// URL");
   if (hub === undefined) rejectUnused(given(hubFlags), "without an hf:// URL");
   if (url.protocol.startsWith("ftp")) rejectUnused(given(["header"]), "on an FTP source");
+  if (isArtifact) rejectUnused(given(httpFlags), "on an artifact");
+  else rejectUnused(given(["plainHttp", "caFile"]), "without an oci:// URL");
+  const plainHttp = flags.plainHttp ?? isSet("plainHttp");
+  if (flags.plainHttp) rejectUnused(given(["caFile"]), "with --plain-http");
+  const artifact = isArtifact
+    ? await readArtifactUrl(terminal, url, { plainHttp, caFile: text("caFile") })
+    : undefined;
 
   const agent = read("agent", defaultAgent, (address) =>
     address.trim().toLowerCase() === "off" ? null : parseHostPort(address, defaultAgent, ["http"]),
@@ -106,7 +118,8 @@ export async function readRequest(
   const include = flags.includeFiles && (await parseIncludes(flags.includeFiles));
   if (include?.ok === false) throw new CommandFailure(`--include-files ${include.error}`, 2);
   const { digest } = flags;
-  const hubFolder = hub && isDirectory ? basename(hub.path || hub.repository) : undefined;
+  const name = artifact?.repository ?? (hub?.path || hub?.repository);
+  const folder = name !== undefined && isDirectory ? basename(name) : undefined;
   return {
     file: {
       url: url.href,
@@ -114,7 +127,8 @@ export async function readRequest(
       filteredQueryParams: flags.filteredQueryParam ?? signatureOf(url).params,
     },
     hub,
-    output: outputOf(flags.output ?? flags.o ?? hubFolder, url, isDirectory),
+    artifact,
+    output: outputOf(flags.output ?? flags.o ?? folder, url, isDirectory),
     overwrite: flags.overwrite ?? isSet("overwrite"),
     digest:
       digest === undefined
@@ -126,7 +140,7 @@ export async function readRequest(
     connections: read("connections", "4", countUpTo(connectionsMax)),
     directory: isDirectory
       ? {
-          filesMax: read("maxFiles", hub ? "10000" : "100", countUpTo(filesMax)),
+          filesMax: read("maxFiles", hub || artifact ? "10000" : "100", countUpTo(filesMax)),
           concurrentFiles: read("maxConcurrentRequests", "5", countUpTo(concurrentFilesMax)),
           ...(include && { include: include.value }),
         }
@@ -148,6 +162,21 @@ export async function readRequest(
     showsProgress: flags.progress !== false && !isSet("noProgress"),
   };
 }
+
+async function readArtifactUrl(
+  terminal: Terminal,
+  url: URL,
+  flags: ArtifactFlags,
+): Promise<Dfget["artifact"]> {
+  if (url.username !== "" || url.password !== "" || url.search !== "" || url.hash !== "") {
+    const remedy = `log in with \`sampan login ${url.host}\``;
+    throw new CommandFailure(`an oci:// URL has no login, query or fragment; ${remedy}`, 2);
+  }
+  const { readArtifact } = await import("../artifact/get-request.ts");
+  return await readArtifact(terminal, `${url.host}${url.pathname}`, flags);
+}
+
+const httpFlags = ["header", "filteredQueryParam", "tag", "application"] as const;
 
 const storageFlags = [
   "storageEndpoint",
@@ -186,7 +215,7 @@ function parseUrl(text: string | undefined): URL {
   }
   const url = new URL(text);
   if (schemes.includes(url.protocol)) return url;
-  const supported = "use http, https, ftp, ftps, s3 or hf";
+  const supported = "use http, https, ftp, ftps, s3, hf or oci";
   throw new CommandFailure(`${url.protocol}// URLs are not supported; ${supported}`, 2);
 }
 

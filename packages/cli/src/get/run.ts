@@ -13,7 +13,7 @@ export async function runGet(
   url: string | undefined,
   flags: GetFlags,
 ): Promise<void> {
-  const request = await readRequest(url, flags, terminal.environment);
+  const request = await readRequest(url, flags, terminal);
   const stream = terminal.logStream === null ? {} : { stream: terminal.logStream };
   const env = createLazyNodeEnv({
     service: "dfget",

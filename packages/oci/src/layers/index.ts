@@ -17,5 +17,6 @@ export {
 export { decompress, type ExpansionLimits } from "./decompress.ts";
 export { guardTarStream } from "./extended-headers.ts";
 export { LayerError } from "./layer-error.ts";
+export { paddingBytes, readTarEntry, type TarEntry } from "./tar-headers.ts";
 export { openTemporaryFile } from "./temporary-file.ts";
 export { decompressZstd } from "./zstd.ts";

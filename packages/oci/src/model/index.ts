@@ -45,6 +45,7 @@ export {
 export type { DistributionError, ErrorEntry } from "./distribution-errors.ts";
 export { distributionErrors, errorBody, parseErrorBody } from "./distribution-errors.ts";
 export { isRegistryHost, parseImageReference } from "./image-reference.ts";
+export { isModelArchive, layerNames, layerPath } from "./layer-names.ts";
 export { loginRequiredHeader } from "./login-required.ts";
 export type { ImageIndex, ImageManifest, Manifest } from "./manifest.ts";
 export {

@@ -21,6 +21,7 @@ export type { PlatformChoice } from "./copy/platform.ts";
 export {
   choosePlatform,
   formatPlatform,
+  ownPlatform,
   parsePlatform,
   platformOfConfig,
   platformsOf,

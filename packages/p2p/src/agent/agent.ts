@@ -44,7 +44,8 @@ import { createSegments } from "./downloads/segments.ts";
 import { runUpkeep } from "./downloads/upkeep.ts";
 import { createFileAccess } from "./files/file-access.ts";
 import { createFileRoute } from "./files/file-route.ts";
-import { createSwarmFiles, type SwarmFiles } from "./files/files.ts";
+import type { SwarmFiles } from "./files/files.ts";
+import { createFileSources } from "./files/sources.ts";
 import type { MountKeyStore } from "./mirror/lazy-mounts.ts";
 import { createManifests } from "./mirror/manifests.ts";
 import { createMirror, type HttpHandler } from "./mirror/mirror.ts";
@@ -138,6 +139,8 @@ export interface AgentOptions {
   readonly registryDefault: string;
   /** Limits the supernodes' reads of this node's layers, in bytes per second. */
   readonly uploadRate?: number | null;
+  /** Limits the small files that come from supernodes outside swarms, in bytes per second. */
+  readonly downloadRate?: number | null;
   /** The registries that `source` reads from other hosts. */
   readonly upstreams?: readonly Upstream[];
 }
@@ -206,16 +209,13 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   const { probe } = manifests;
   const blocks = new BlockFollower(env, { ...deps, ...records, pieces: store, links });
   const access = createAccess(env, { ...routes, ...records, blocks, downloads, probe, store });
-  const fileAccess = createFileAccess(env, supernodes);
+  const fileAccess = createFileAccess(env, supernodes, options.downloadRate);
   const deltaDeps = { ...records, access, downloads, exchange, pulls, store, supernodes };
   const deltas = loadCodec && new Deltas(env, { ...deltaDeps, loadCodec });
   const unblocked = blocks.guarding(manifests);
   const watched = deltas?.watching(unblocked) ?? unblocked;
   const readDeps = { access, deltas, downloads, hasSupernode };
   const segments = createSegments(env, { ...readDeps, fileAccess, store, supernodes });
-  const fileDeps = { ...readDeps, access: fileAccess, segments, hasSupernode: hasFileSupernode };
-  const files = createSwarmFiles(env, { ...fileDeps, origin: deps.origin ?? null });
-  const filesFromSwarm = createSwarmFiles(env, { ...fileDeps, origin: null });
   const runtimePulls = new RuntimePulls(env, deps.runtime ?? null);
   const served = withSharedLayers(
     env,
@@ -225,6 +225,8 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   const remoteStarts = new RemoteStarts(env, supernodes);
   const starts = new Starts(env, { ...readDeps, remote: remoteStarts, store }, ending.signal);
   const passed = new PassedBytes(env.clock, source, supernodes);
+  const fileDeps = { ...deps, ...readDeps, fileAccess, hasFileSupernode, segments };
+  const sources = createFileSources(env, { ...fileDeps, manifests: watched, source: passed });
   const mirrorDeps = { ...readDeps, manifests: served, segments, store, runtimePulls, routes };
   const asksForLogins = records.privateContent.grants.maxAgeMs !== null;
   const pulledNames = new PulledNames(env, deps.pulledNames);
@@ -250,9 +252,8 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   };
 
   return {
-    handle: createFileRoute(env, { files, filesFromSwarm }, mirror),
-    files,
-    filesFromSwarm,
+    handle: createFileRoute(env, sources, mirror),
+    ...sources,
     acceptStream: exchange.attachStream,
     accept: (link) => exchange.attach(link),
     async run(signal) {

@@ -6,20 +6,38 @@ import { statfs } from "node:fs/promises";
 import { dirname } from "node:path";
 import { type Env, errorCode, errorMessage, IoError, withAnySignal } from "@sampan/env";
 import type { AgentFileSource } from "../files/agent-file-source.ts";
-import type { FileInfo, FileRequest, FileSource } from "../files/file-source.ts";
+import { isArtifactUrl } from "../files/artifact-url.ts";
+import type {
+  DescribedFile,
+  DescribingSource,
+  FileInfo,
+  FileRequest,
+  FileSource,
+} from "../files/file-source.ts";
 import { Waiter } from "../files/waits.ts";
 import { computeDigest, type FileDigest } from "./digest.ts";
 import { accepted, isNetworkFailure, isTransient, withRetries } from "./failures.ts";
 import { HandOver } from "./hand-over.ts";
 import { addOrigins, noOrigins, type Origins } from "./origins.ts";
-import { checkOutput, contentOf, explainDiskError, freeSpace, publish } from "./output.ts";
+import {
+  checkOutput,
+  contentOf,
+  explainDiskError,
+  freeSpace,
+  type NewFile,
+  publish,
+  syncName,
+  writeOutput,
+} from "./output.ts";
 import { PartialFile } from "./partial-file.ts";
 import { bytesIn } from "./ranges.ts";
-import { type AcquireLock, openStaging } from "./staging.ts";
+import { SmallFile, smallFileBytesMax } from "./small-file.ts";
+import { type AcquireLock, clearStaging, openStaging, type Staging } from "./staging.ts";
 import { recordProgress, type Transfer, transferRanges, transferWhole } from "./transfer.ts";
+import type { TreeWriter } from "./tree-writer.ts";
 
 export interface Route {
-  readonly source: FileSource;
+  readonly source: FileSource | DescribingSource;
   /** The number of ranges to read at once. */
   readonly connections: number;
   /** The same as `source`, if that is an agent. */
@@ -31,6 +49,8 @@ export interface DownloadDeps {
   /** Takes over if the network fails on the first route, as when an agent stops. */
   readonly fallback: Route | null;
   readonly acquireLock: AcquireLock;
+  /** Writes the small files, if the download is one of many. */
+  readonly writer?: TreeWriter;
   /** Waits until the rate limit allows more data. */
   throttle(bytes: number, signal: AbortSignal): Promise<void>;
 }
@@ -79,22 +99,28 @@ export async function downloadFile(
   const timer = timeoutMs === null ? null : env.clock.timer(timeoutMs, expire);
   try {
     await checkOutput(output, overwrite);
-    const staging = await openStaging(output, deps.acquireLock);
+    let opening: Promise<Staging> | undefined;
+    const staging = async (): Promise<string> => {
+      opening ??= openStaging(output, deps.acquireLock);
+      return (await opening).path;
+    };
     try {
+      // A single download finds a busy or unwritable output before it uses its URL.
+      if (deps.writer === undefined) await staging();
       return await withAnySignal([outer, timeout.signal], (signal) =>
         downloadAnyVersion({
           env,
           clock: env.clock,
           waiter: new Waiter(env.clock, { notice: (message) => download.observer.notice(message) }),
           deps,
-          download,
-          directory: staging.path,
+          download: withDigestHint(download),
+          staging,
           origins: noOrigins(),
           signal,
         }),
       );
     } finally {
-      await staging.close();
+      await (await opening?.catch(() => null))?.close();
     }
   } catch (error) {
     outer.throwIfAborted();
@@ -105,11 +131,29 @@ export async function downloadFile(
   }
 }
 
+/** Tells an agent the digest, so that it can look for the file in its cache. */
+function withDigestHint(download: Download): Download {
+  const { digest, file } = download;
+  if (digest === null || !["sha256", "sha512"].includes(digest.algorithm)) return download;
+  return { ...download, file: { ...file, digest: `${digest.algorithm}:${digest.value}` } };
+}
+
+/** Throws a refusal like `accepted`. */
+export async function describe(
+  { source }: Route,
+  file: FileRequest,
+  signal: AbortSignal,
+): Promise<DescribedFile> {
+  if ("describe" in source) return accepted(await source.describe(file, signal));
+  return { info: accepted(await source.stat(file, signal)) };
+}
+
 interface Job extends Pick<Transfer, "clock" | "waiter"> {
   readonly env: Env;
   readonly deps: DownloadDeps;
   readonly download: Download;
-  readonly directory: string;
+  /** Returns the output's staging directory, which the first call opens. */
+  staging(): Promise<string>;
   readonly origins: Origins;
   readonly signal: AbortSignal;
 }
@@ -119,9 +163,9 @@ async function downloadAnyVersion(job: Job): Promise<Downloaded> {
   let { route } = deps;
   for (let versions = 1; ;) {
     try {
-      const stat = async () => accepted(await route.source.stat(download.file, signal));
-      const info = await withRetries(job, signal, stat);
-      const attempt = () => downloadVersion(job, route, info);
+      const found = await withRetries(job, signal, () => describe(route, download.file, signal));
+      const { info } = found;
+      const attempt = () => downloadVersion(job, route, found);
       // A transfer in ranges retries each of them itself.
       return await (isResumable(info) ? attempt() : withRetries(job, signal, attempt));
     } catch (error) {
@@ -143,18 +187,31 @@ async function downloadAnyVersion(job: Job): Promise<Downloaded> {
   }
 }
 
-async function downloadVersion(job: Job, route: Route, info: FileInfo): Promise<Downloaded> {
-  const { env, deps, download, directory, signal } = job;
+async function downloadVersion(job: Job, route: Route, found: DescribedFile): Promise<Downloaded> {
+  const { env, deps, download, signal } = job;
   const { file, observer, output } = download;
-  const isLink = download.delivery === "link" && info.bytes !== 0;
-  const key = isResumable(info) && !isLink ? resumeKey(download, info) : env.random.uuid();
-  const partial = await PartialFile.open(directory, key);
+  const { content, info } = found;
+  // An agent has no file of a small blob to link to.
+  const isCopied = info.bytes === 0 || (isArtifactUrl(file) && isSmall(info));
+  const isLink = download.delivery === "link" && !isCopied;
+  const key = () => (isResumable(info) && !isLink ? resumeKey(download, info) : env.random.uuid());
+  const partial =
+    isSmall(info) && !isLink
+      ? new SmallFile(info.bytes, (bytes) => saveSmall(job, { ...download, content: bytes }))
+      : await PartialFile.open(await job.staging(), key());
   let keep = false;
   try {
     const resumedBytes = bytesIn(partial.done);
     if (resumedBytes === 0) Object.assign(job.origins, noOrigins());
-    if (info.bytes !== null && !isLink) await checkSpace(output, info.bytes - resumedBytes);
+    const isOnDisk = partial instanceof PartialFile;
+    if (info.bytes !== null && isOnDisk && !isLink)
+      await checkSpace(output, info.bytes - resumedBytes);
     observer.started(info.bytes, resumedBytes);
+    let [written, shown] = [resumedBytes, resumedBytes];
+    const show = (bytes: number): void => {
+      if (bytes > shown) observer.received(bytes - shown);
+      shown = Math.max(shown, bytes);
+    };
     const transfer: Transfer = {
       clock: env.clock,
       waiter: job.waiter,
@@ -162,14 +219,18 @@ async function downloadVersion(job: Job, route: Route, info: FileInfo): Promise<
       file,
       info,
       partial,
+      stored: show,
       received: (bytes, until) => {
-        observer.received(bytes);
-        return deps.throttle(isLink ? 0 : bytes, until);
+        written += bytes;
+        show(written);
+        return deps.throttle(bytes, until);
       },
     };
-    if (isLink) await saveLink(job, route, transfer);
+    if (isLink && isOnDisk) await saveLink(job, route, { ...transfer, partial });
     else {
-      const isHandedOver = await fill(job, route, transfer);
+      const isHandedOver = await (content
+        ? take(job, transfer, content)
+        : fill(job, route, transfer));
       await checkDigest(job, transfer, partial.content(signal));
       // The supernode has checked the version of a file in the cache.
       if (download.digest === null && !isHandedOver) await checkUnchanged(transfer, signal);
@@ -187,15 +248,43 @@ async function downloadVersion(job: Job, route: Route, info: FileInfo): Promise<
   }
 }
 
+function isSmall(info: FileInfo): info is FileInfo & { readonly bytes: number } {
+  return info.bytes !== null && info.bytes <= smallFileBytesMax;
+}
+
+async function saveSmall({ deps, staging }: Job, file: NewFile): Promise<void> {
+  if (deps.writer !== undefined) return await deps.writer.write(file);
+  await clearStaging(await staging(), null);
+  await writeOutput(await staging(), file);
+  await syncName(file.output);
+}
+
+/** Uses the content that came with the file's description. */
+async function take(
+  { origins, signal }: Job,
+  { partial, received }: Transfer,
+  { bytes, from }: NonNullable<DescribedFile["content"]>,
+): Promise<true> {
+  await partial.write(0, bytes);
+  origins[from] += bytes.length;
+  await received(bytes.length, signal);
+  return true;
+}
+
 /** Takes what it can from an agent's cache, and reads the rest. Returns true if there was no rest. */
 async function fill(job: Job, route: Route, transfer: Transfer): Promise<boolean> {
-  const { env, directory, download, origins, signal } = job;
+  const { env, download, origins, signal } = job;
   const { info, partial } = transfer;
   const { agent } = route;
   const mayCopy = agent && download.delivery !== "stream" && info.version !== null && info.bytes;
-  const handOver = mayCopy
-    ? new HandOver(env, transfer, { agent, directory, hardLink: false })
-    : null;
+  const handOver =
+    mayCopy && partial instanceof PartialFile
+      ? new HandOver(
+          env,
+          { ...transfer, partial },
+          { agent, directory: await job.staging(), hardLink: false },
+        )
+      : null;
   const before = bytesIn(partial.done);
   const streamed = noOrigins();
   let copied = 0;
@@ -238,8 +327,13 @@ async function copyFromCache(handOver: HandOver, transfer: Transfer, signal: Abo
   return false;
 }
 
-async function saveLink(job: Job, { agent }: Route, transfer: Transfer): Promise<void> {
-  const { env, directory, download, signal } = job;
+async function saveLink(
+  job: Job,
+  { agent }: Route,
+  transfer: Transfer<PartialFile>,
+): Promise<void> {
+  const { env, download, signal } = job;
+  const directory = await job.staging();
   const { bytes, version } = transfer.info;
   const linkError = (cause: string) =>
     new IoError(
@@ -249,7 +343,6 @@ async function saveLink(job: Job, { agent }: Route, transfer: Transfer): Promise
   if (agent === undefined) throw linkError("there is no agent");
   if (bytes === null || version === null) throw linkError("the source gives no size or version");
   await withRetries(job, signal, async () => {
-    download.observer.started(bytes, 0);
     const handOver = new HandOver(env, transfer, { agent, directory, hardLink: true });
     try {
       const { path, handle } = await handOver.link(download.output, signal);

@@ -2,7 +2,6 @@
 
 import { type Clock, errorCode, IoError, type Result } from "@sampan/env";
 import { backoffMs } from "@sampan/env/backoff";
-import { hubRemedy } from "../files/hugging-face-url.ts";
 import { SourceWait, type Waiter, waitOf } from "../files/waits.ts";
 import type { Refusal } from "../source/source.ts";
 
@@ -34,10 +33,10 @@ export function accepted<Value>(answer: Result<Value, Refusal>): Value {
     : new Refused(answer.error);
 }
 
-/** Gives a refusal the remedy for `hf://`. A gated repository lists its files, and refuses their content. */
-export function withHubRemedy(error: unknown): unknown {
+/** Replaces the remedy in a refusal, for a source with its own kind of login. */
+export function withRemedy(error: unknown, remedyFor: (status: number) => string): unknown {
   if (!(error instanceof Refused)) return error;
-  return new IoError(error.code, error.refusal.message + hubRemedy(error.refusal.status));
+  return new IoError(error.code, error.refusal.message + remedyFor(error.refusal.status));
 }
 
 export function isNetworkFailure(error: unknown): boolean {

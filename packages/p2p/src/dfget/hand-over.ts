@@ -14,6 +14,7 @@ import {
 import type { AgentFileSource } from "../files/agent-file-source.ts";
 import { inboxName } from "../files/agent-protocol.ts";
 import { accepted } from "./failures.ts";
+import type { PartialFile } from "./partial-file.ts";
 import { planSegments } from "./ranges.ts";
 import type { Transfer } from "./transfer.ts";
 
@@ -35,7 +36,7 @@ export interface HandOverOptions {
 export class HandOver {
   /** Where the agent got the bytes that it has reported so far. */
   counts: ByteCounts | null = null;
-  readonly #transfer: Transfer;
+  readonly #transfer: Transfer<PartialFile>;
   readonly #options: HandOverOptions;
   readonly #inbox: { readonly path: string; readonly secret: string };
   #events: AsyncGenerator<AgentEvent> | null = null;
@@ -44,7 +45,7 @@ export class HandOver {
   /** The file's status time at each check that this process has asked for. */
   readonly #rechecks: CachedFile["changed"][] = [];
 
-  constructor(env: Env, transfer: Transfer, options: HandOverOptions) {
+  constructor(env: Env, transfer: Transfer<PartialFile>, options: HandOverOptions) {
     this.#transfer = transfer;
     this.#options = options;
     const secret = env.random.uuid();
@@ -60,7 +61,12 @@ export class HandOver {
     let cached = await this.#start(gaps[0][0], signal);
     const handle = await this.#open(cached);
     await rm(this.#inbox.path, { recursive: true, force: true });
-    if (cached.end === bytes && partial.done.length === 0 && (await partial.clone(handle, bytes))) {
+    const isEmpty = partial.done.length === 0;
+    // A clone takes neither time nor space, so it is worth waiting for the whole file.
+    if (isEmpty && cached.end < bytes && (await partial.canClone(handle))) {
+      cached = await this.#untilComplete(cached);
+    }
+    if (isEmpty && cached.end === bytes && (await partial.clone(handle, bytes))) {
       await this.#wasChecked(handle, cached, signal);
       partial.add([0, bytes]);
       return await received(bytes, signal);
@@ -88,16 +94,10 @@ export class HandOver {
     output: string,
     signal: AbortSignal,
   ): Promise<{ readonly path: string; readonly handle: FileHandle }> {
-    const { info, received } = this.#transfer;
     let cached = await this.#start(0, signal);
     const otherMount = new IoError("uncached", "the agent's cache is on another mount");
     if (!cached.inode.startsWith(`${(await lstat(this.#inbox.path)).dev}:`)) throw otherMount;
-    await received(cached.end, signal);
-    while (cached.end !== info.bytes) {
-      const { end } = cached;
-      cached = await this.#next();
-      await received(cached.end - end, signal);
-    }
+    cached = await this.#untilComplete(cached);
     const handle = await this.#open(cached);
     await checkRemovable(handle, dirname(output));
     const isLink = async (path: string) =>
@@ -128,6 +128,14 @@ export class HandOver {
     await this.#handle?.close();
     await rm(this.#inbox.path, { recursive: true, force: true });
     await this.#events?.return(undefined);
+  }
+
+  async #untilComplete(first: CachedFile): Promise<CachedFile> {
+    const { info, stored } = this.#transfer;
+    for (let cached = first; ; cached = await this.#next()) {
+      stored(cached.end);
+      if (cached.end === info.bytes) return cached;
+    }
   }
 
   async #start(start: number, signal: AbortSignal): Promise<CachedFile> {
@@ -165,7 +173,7 @@ export class HandOver {
 
   async #open(cached: CachedFile): Promise<FileHandle> {
     // Any user can listen on the agent's port, and must not make this process copy a private file.
-    if (/^\/.*\/file-[0-9a-f]+\.data$/s.test(cached.path)) {
+    if (/^\/.*\/(file|sha256|sha512)-[0-9a-f]+\.data$/s.test(cached.path)) {
       const flags = constants.O_NOFOLLOW | constants.O_NONBLOCK;
       this.#handle = await open(cached.path, flags).catch(() => null);
     }
@@ -180,7 +188,8 @@ export class HandOver {
     for (;;) {
       const event = await this.#events?.next();
       if (event?.done !== false) throw endedError();
-      const { cached, counts = null } = event.value;
+      const { cached, counts = null, stored } = event.value;
+      if (stored !== undefined) this.#transfer.stored(stored);
       if (cached === undefined) continue;
       this.counts = counts;
       this.#cached = cached;

@@ -1,10 +1,10 @@
 // Public API of the downloader behind `dfget`.
 
 export { createAgentFileSource, servesFiles } from "../files/agent-file-source.ts";
-export { invalidHubUrl, parseHubUrl } from "../files/hugging-face-url.ts";
+export { hubRemedy, invalidHubUrl, parseHubUrl } from "../files/hugging-face-url.ts";
 export { signatureOf } from "../files/signed-urls.ts";
 export { Waiter } from "../files/waits.ts";
-export { computeDigest, type FileDigest, parseFileDigest } from "./digest.ts";
+export { type FileDigest, parseFileDigest } from "./digest.ts";
 export {
   type Download,
   type DownloadDeps,
@@ -13,7 +13,8 @@ export {
   downloadFile,
   type Route,
 } from "./download.ts";
-export { accepted, withHubRemedy } from "./failures.ts";
-export { checkOutput } from "./output.ts";
+export { accepted, withRemedy } from "./failures.ts";
+export { checkOutput, hasDigest, otherContent } from "./output.ts";
 export type { AcquireLock } from "./staging.ts";
 export { createThrottle } from "./throttle.ts";
+export { TreeWriter } from "./tree-writer.ts";

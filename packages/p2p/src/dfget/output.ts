@@ -1,9 +1,12 @@
 // Checks the path that a download is written to, and gives a finished file that name.
 
-import { type FileHandle, link, lstat, rename } from "node:fs/promises";
-import { dirname } from "node:path";
+import { randomUUID } from "node:crypto";
+import { createReadStream } from "node:fs";
+import { type FileHandle, link, lstat, rename, stat, unlink, writeFile } from "node:fs/promises";
+import { dirname, join } from "node:path";
 import { errorCode, errorMessage, IoError } from "@sampan/env";
 import { syncDirectory } from "@sampan/env/files";
+import { computeDigest, type FileDigest } from "./digest.ts";
 
 const readChunkBytes = 1024 * 1024;
 
@@ -23,6 +26,19 @@ export async function checkOutput(output: string, overwrite: boolean): Promise<v
   }
 }
 
+/** Returns true if the path is a file with that content. */
+export async function hasDigest(
+  path: string,
+  digest: FileDigest,
+  signal: AbortSignal,
+): Promise<boolean> {
+  if (!(await stat(path).catch(() => null))?.isFile()) return false;
+  const content = createReadStream(path, { signal, highWaterMark: 1024 * 1024 });
+  return (await computeDigest(digest.algorithm, content, digest.prefix)) === digest.value;
+}
+
+export const otherContent = "it exists with other content; use --overwrite to replace it";
+
 /** Each chunk is valid only until the next one is requested. */
 export async function* contentOf(file: FileHandle, signal: AbortSignal): AsyncIterable<Uint8Array> {
   const buffer = Buffer.allocUnsafe(readChunkBytes);
@@ -37,6 +53,35 @@ export async function* contentOf(file: FileHandle, signal: AbortSignal): AsyncIt
 
 /** Names a complete file `output`. The caller removes the old name if it remains. */
 export async function publish(file: string, output: string, overwrite: boolean): Promise<void> {
+  await giveName(file, output, overwrite);
+  await syncName(output);
+}
+
+/** Some filesystems cannot sync a directory. A power failure may then lose only the new name. */
+export async function syncName(output: string): Promise<void> {
+  await syncDirectory(dirname(output)).catch(() => {});
+}
+
+export interface NewFile {
+  readonly output: string;
+  readonly overwrite: boolean;
+  readonly content: Uint8Array | AsyncIterable<Uint8Array>;
+  readonly isExecutable?: boolean;
+}
+
+/** Writes and syncs a file in a staging directory, and names it. The caller syncs the name. */
+export async function writeOutput(staging: string, file: NewFile): Promise<void> {
+  const draft = join(staging, `${randomUUID()}.data`);
+  try {
+    const mode = file.isExecutable ? 0o777 : 0o666;
+    await writeFile(draft, file.content, { flag: "wx", mode, flush: true });
+    await giveName(draft, file.output, file.overwrite);
+  } finally {
+    await unlink(draft).catch(() => {});
+  }
+}
+
+async function giveName(file: string, output: string, overwrite: boolean): Promise<void> {
   // Unlike a rename, a link never replaces a file that has appeared during the download.
   const isLinked = await link(file, output).then(
     () => true,
@@ -47,8 +92,6 @@ export async function publish(file: string, output: string, overwrite: boolean):
     await checkOutput(output, overwrite);
     await rename(file, output);
   }
-  // Some filesystems cannot sync a directory. A power failure may then lose only the new name.
-  await syncDirectory(dirname(output)).catch(() => {});
 }
 
 export const freeSpace = "free some space, or choose another output";

@@ -10,7 +10,6 @@ import {
   copyFile,
   type FileHandle,
   open,
-  readdir,
   readFile,
   rename,
   rm,
@@ -22,6 +21,7 @@ import { IoError } from "@sampan/env";
 import { DirectWriter } from "./direct-writer.ts";
 import { contentOf, publish } from "./output.ts";
 import { addSpan, type Span } from "./ranges.ts";
+import { clearStaging } from "./staging.ts";
 
 /**
  * A copy by the kernel fills the page cache, and can be neither interrupted nor resumed. A larger file
@@ -44,10 +44,7 @@ export class PartialFile {
 
   /** Opens the download with this key, and deletes those of other versions and URLs. */
   static async open(directory: string, key: string): Promise<PartialFile> {
-    for (const name of await readdir(directory)) {
-      const isStale = /\.(data|done|next|inbox)$/.test(name) && !name.startsWith(`${key}.`);
-      if (isStale) await rm(join(directory, name), { recursive: true, force: true });
-    }
+    await clearStaging(directory, key);
     const base = join(directory, key);
     const found = await stat(`${base}.data`).catch(() => null);
     // A second name means that a kill came just after the file was published.
@@ -88,8 +85,19 @@ export class PartialFile {
   async clone(source: FileHandle, bytes: number): Promise<boolean> {
     // The owner of a hard link may have appended to it.
     if ((await source.stat()).size !== bytes) return false;
-    const { mode, uid, gid } = await this.#handle.stat();
     const how = bytes > kernelCopyBytesMax ? "COPYFILE_FICLONE_FORCE" : "COPYFILE_FICLONE";
+    return await this.#copyFrom(source, how);
+  }
+
+  /** Returns true if the filesystem can clone the source into this empty file, which it leaves empty. */
+  async canClone(source: FileHandle): Promise<boolean> {
+    const isCloned = await this.#copyFrom(source, "COPYFILE_FICLONE_FORCE");
+    await this.#handle.truncate(0);
+    return isCloned;
+  }
+
+  async #copyFrom(source: FileHandle, how: "COPYFILE_FICLONE" | "COPYFILE_FICLONE_FORCE") {
+    const { mode, uid, gid } = await this.#handle.stat();
     try {
       await copyFile(
         `/proc/self/fd/${source.fd}`,

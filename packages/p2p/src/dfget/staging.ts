@@ -9,7 +9,7 @@
 // It is on the output's filesystem, so the finished file gets its name in one atomic step.
 
 import { hash } from "node:crypto";
-import { lstat, mkdir, rmdir, stat } from "node:fs/promises";
+import { lstat, mkdir, readdir, rm, rmdir, stat } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { errorCode, IoError, type Result } from "@sampan/env";
 
@@ -35,8 +35,11 @@ export function stagingPath(output: string): string {
 }
 
 /** Throws IoError `busy` if another process is downloading to the same output. */
-export async function openStaging(output: string, acquireLock: AcquireLock): Promise<Staging> {
-  const path = stagingPath(output);
+export async function openStaging(
+  output: string,
+  acquireLock: AcquireLock,
+  path: string = stagingPath(output),
+): Promise<Staging> {
   // The removal fails, as it should, while the directory holds a download or another's lock.
   const removeIfEmpty = () => rmdir(path).catch(() => {});
   for (let tries = 1; ; tries++) {
@@ -55,6 +58,14 @@ export async function openStaging(output: string, acquireLock: AcquireLock): Pro
       await removeIfEmpty();
       throw error;
     }
+  }
+}
+
+/** Deletes the unfinished downloads in a locked staging directory, except the one with this key. */
+export async function clearStaging(path: string, key: string | null): Promise<void> {
+  for (const name of await readdir(path)) {
+    const isKept = !/\.(data|done|next|inbox)$/.test(name) || name.split(".", 1)[0] === key;
+    if (!isKept) await rm(join(path, name), { recursive: true, force: true });
   }
 }
 

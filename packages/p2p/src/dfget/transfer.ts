@@ -8,13 +8,21 @@ import { accepted, attemptsMax, backOff, isTransient } from "./failures.ts";
 import type { PartialFile } from "./partial-file.ts";
 import { planSegments } from "./ranges.ts";
 
-export interface Transfer {
+/** What a download has so far: a `PartialFile` or a `SmallFile`. */
+export type Unfinished = Pick<
+  PartialFile,
+  "done" | "write" | "content" | "checkpoint" | "publish" | "close"
+>;
+
+export interface Transfer<Partial extends Unfinished = Unfinished> {
   readonly clock: Clock;
   readonly waiter: Waiter;
   readonly source: FileSource;
   readonly file: FileRequest;
   readonly info: FileInfo;
-  readonly partial: PartialFile;
+  readonly partial: Partial;
+  /** Reports that the agent has this much of the file, which is not written yet. */
+  stored(bytes: number): void;
   /** Called after each write. The transfer continues when the promise resolves. */
   received(bytes: number, signal: AbortSignal): Promise<void>;
 }

@@ -2,6 +2,8 @@
 //
 //   {}                  a heartbeat, so that the client can tell a slow download from a hung agent
 //   {"data": N}         followed by N bytes of the file
+//   {"info": …}         the description of a small file, before its bytes
+//   {"stored": N}       the progress of a blob, which the client may not read until it is verified
 //   {"cached": …}       how far the client may read the file in the agent's cache
 //   {"counts": …}       where the bytes so far came from
 //   {"failure": …}      an IoError, which ends the response
@@ -10,6 +12,7 @@ import type { BigIntStats } from "node:fs";
 import { IoError } from "@sampan/env";
 import { tryParseJsonObject } from "@sampan/env/parse";
 import { type AgentError, errorFrom, jsonBytesMax } from "./agent-protocol.ts";
+import type { FileInfo } from "./file-source.ts";
 
 export const eventsType = "application/vnd.sampan.file-events";
 
@@ -30,6 +33,8 @@ export interface CachedFile {
 
 export interface AgentEvent {
   readonly data?: number;
+  readonly info?: FileInfo;
+  readonly stored?: number;
   readonly cached?: CachedFile;
   readonly counts?: ByteCounts;
   readonly failure?: AgentError;
@@ -42,7 +47,7 @@ export function inodeOf({ dev, ino, birthtimeNs }: BigIntStats): string {
 
 /** Yields the file's bytes and the events between them. Throws a failure as an IoError. */
 export async function* readEvents(
-  body: AsyncIterable<Uint8Array>,
+  body: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
 ): AsyncGenerator<AgentEvent | Uint8Array> {
   let line = Buffer.alloc(0);
   let dataBytes = 0;

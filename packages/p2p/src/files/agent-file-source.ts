@@ -2,6 +2,7 @@
 
 import { type Env, err, errorCode, IoError, ok, type Result } from "@sampan/env";
 import { tryParseJsonObject } from "@sampan/env/parse";
+import { manifestBytesMax } from "@sampan/oci/model";
 import { createHttpClient, type HttpResponse } from "@sampan/oci/remote/http";
 import type { Refusal } from "../source/source.ts";
 import { type AgentEvent, type ByteCounts, eventsType, readEvents } from "./agent-events.ts";
@@ -17,8 +18,15 @@ import {
   readPath,
   statPath,
 } from "./agent-protocol.ts";
+import { isArtifactUrl } from "./artifact-url.ts";
 import { parseFileRequest, refusal } from "./file-request.ts";
-import type { FileInfo, FileRequest, FileSource } from "./file-source.ts";
+import type {
+  DescribedFile,
+  DescribingSource,
+  FileInfo,
+  FileRequest,
+  FileSource,
+} from "./file-source.ts";
 
 export interface AgentFileSourceOptions {
   /** The agent's mirror port, as `host:port` or as an http URL. */
@@ -29,7 +37,7 @@ export interface AgentFileSourceOptions {
   readonly checkConnection?: (() => string | null) | undefined;
 }
 
-export interface AgentFileSource extends FileSource {
+export interface AgentFileSource extends DescribingSource {
   /** Returns a source whose reads add to `counts` when they end, if the agent reports any. */
   counting(counts: ByteCounts): FileSource;
   /** Makes the agent cache the file. Throws IoError `uncached` if it can only stream it. */
@@ -67,8 +75,9 @@ export function createAgentFileSource(env: Env, options: AgentFileSourceOptions)
     if (!URL.canParse(base)) {
       throw new IoError("unreachable", `invalid agent address ${address}: expected HOST:PORT`);
     }
-    const url = parseFileRequest(query.file);
-    if (!url.ok) return url;
+    const isArtifact = isArtifactUrl(query.file);
+    const url = isArtifact ? null : parseFileRequest(query.file);
+    if (url?.ok === false) return url;
     const json = Buffer.from(JSON.stringify({ ...query, disableBackToSource }));
     const response = await http.send({
       method: "POST",
@@ -88,8 +97,13 @@ export function createAgentFileSource(env: Env, options: AgentFileSourceOptions)
     if (response.status === 408) throw new IoError("stalled", "the agent is busy");
     if (response.status !== failureStatus || body === null) return err(unsupported(response));
     const failure = body as AgentFileFailure;
-    if ("refusal" in failure) return err(failure.refusal);
-    throw errorFrom(failure);
+    if (!("refusal" in failure)) throw errorFrom(failure);
+    if (!isArtifact || !failure.refusal.message.startsWith("invalid URL: expected http")) {
+      return err(failure.refusal);
+    }
+    return err(
+      refusal(501, "the agent is too old for oci:// URLs; upgrade it, or pass --agent off"),
+    );
   };
 
   const unsupported = ({ status }: HttpResponse): Refusal => {
@@ -97,11 +111,14 @@ export function createAgentFileSource(env: Env, options: AgentFileSourceOptions)
     return refusal(501, `${what}; check that it is the mirror port of an up-to-date agent`);
   };
 
+  const infoOf = async (response: HttpResponse): Promise<Result<FileInfo, Refusal>> => {
+    const info = await jsonOf(response);
+    return isFileInfo(info) ? ok(info) : err(unsupported(response));
+  };
+
   const stat: FileSource["stat"] = async (file, signal) => {
     const response = await post(statPath, { file }, signal);
-    if (!response.ok) return response;
-    const info = await jsonOf(response.value);
-    return isFileInfo(info) ? ok(info) : err(unsupported(response.value));
+    return response.ok ? await infoOf(response.value) : response;
   };
 
   const counting = (counts?: ByteCounts): FileSource => ({
@@ -115,12 +132,35 @@ export function createAgentFileSource(env: Env, options: AgentFileSourceOptions)
   return {
     ...counting(),
     counting,
+    async describe(file, signal) {
+      const response = await post(statPath, { file, wantsContent: true }, signal);
+      if (!response.ok) return response;
+      const { value } = response;
+      if (value.header("content-type") === eventsType) return ok(await smallFileOf(value));
+      const info = await infoOf(value);
+      return info.ok ? ok({ info: info.value }) : info;
+    },
     async handOver(file, info, handOver, signal) {
       const response = await post(handOverPath, { file, info, handOver }, signal);
       return response.ok ? ok(eventsOf(response.value)) : response;
     },
     close: () => http.close(),
   };
+}
+
+/** No content that comes with its description is larger than a manifest. */
+async function smallFileOf(response: HttpResponse): Promise<DescribedFile> {
+  const parts: Uint8Array[] = [];
+  let first: AgentEvent | undefined;
+  for await (const item of readEvents([await response.bytes(manifestBytesMax + jsonBytesMax)])) {
+    if (item instanceof Uint8Array) parts.push(item);
+    else first ??= item;
+  }
+  const bytes = Buffer.concat(parts);
+  if (!isFileInfo(first?.info) || first.info.bytes !== bytes.length) {
+    throw new IoError("protocol", "the agent sent an invalid response");
+  }
+  return { info: first.info, content: { bytes, from: "supernode" } };
 }
 
 async function* dataOf(response: HttpResponse, counts?: ByteCounts): AsyncGenerator<Uint8Array> {

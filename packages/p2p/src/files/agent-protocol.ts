@@ -1,6 +1,7 @@
 // The HTTP protocol between a local program and the agent, on the mirror's port.
 //
 //   POST /sampan/v1/files/stat        AgentFileQuery → 200 FileInfo
+//                                     with wantsContent → that, or events with a small file
 //   POST /sampan/v1/files/read        with info and range → 200 and events with the bytes
 //   POST /sampan/v1/files/hand-over   with info and handOver → 200 and events, until the client closes
 //
@@ -24,6 +25,7 @@ export const jsonBytesMax = 256 * 1024;
 export interface AgentFileQuery {
   readonly file: FileRequest;
   readonly disableBackToSource: boolean;
+  readonly wantsContent?: boolean;
   readonly info?: FileInfo;
   readonly range?: FileRange;
   readonly handOver?: HandOverRequest;
@@ -58,7 +60,9 @@ export function parseAgentFileQuery(text: string): AgentFileQuery | null {
   if (query === null) return null;
   const { disableBackToSource, file, handOver, info, range } = query;
   if (!isFileRequest(file) || typeof disableBackToSource !== "boolean") return null;
-  if (info === undefined && range === undefined) return { file, disableBackToSource };
+  if (info === undefined && range === undefined) {
+    return { file, disableBackToSource, wantsContent: query["wantsContent"] === true };
+  }
   if (!isFileInfo(info)) return null;
   if (isHandOver(handOver, info)) return { file, disableBackToSource, info, handOver };
   return isRange(range) ? { file, disableBackToSource, info, range } : null;
@@ -78,9 +82,9 @@ export function isFileInfo(value: unknown): value is FileInfo {
 
 function isFileRequest(value: unknown): value is FileRequest {
   if (!isObject(value)) return false;
-  const { filteredQueryParams, headers, url } = value;
+  const { digest = "", filteredQueryParams, headers, url } = value;
   return (
-    typeof url === "string" &&
+    isStrings([url, digest]) &&
     isStrings(filteredQueryParams) &&
     Array.isArray(headers) &&
     headers.every((header) => isStrings(header) && header.length === 2)

@@ -11,6 +11,8 @@ export interface FileRequest {
   readonly headers: readonly (readonly [name: string, value: string])[];
   /** Query parameters that do not change the content, such as a signature and its expiry time. */
   readonly filteredQueryParams: readonly string[];
+  /** The digest that the caller will check. An agent that has such a file does not download it. */
+  readonly digest?: string;
 }
 
 export interface FileInfo {
@@ -50,6 +52,18 @@ export interface FileSource {
     range: FileRange,
     signal: AbortSignal,
   ): Promise<Result<AsyncIterable<Uint8Array>, Refusal>>;
+}
+
+export interface DescribedFile {
+  readonly info: FileInfo;
+  /** The whole file, of exactly this version. */
+  readonly content?: { readonly bytes: Uint8Array; readonly from: "supernode" | "source" };
+}
+
+/** A source that saves the caller a request for each small file. */
+export interface DescribingSource extends FileSource {
+  /** Like `stat`, for a caller that will read the whole file. */
+  describe(file: FileRequest, signal: AbortSignal): Promise<Result<DescribedFile, Refusal>>;
 }
 
 export interface DirectoryEntry {

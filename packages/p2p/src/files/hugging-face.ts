@@ -7,14 +7,8 @@ import { parseFileRequest, redactUrl } from "./file-request.ts";
 import type { FileRequest } from "./file-source.ts";
 import type { GetFile } from "./http-requests.ts";
 import { type HubLocation, hubRemedy } from "./hugging-face-url.ts";
-import {
-  isSafePath,
-  type ListedFile,
-  type ListOptions,
-  pageBytesMax,
-  pagesMax,
-  unsafeName,
-} from "./list-files.ts";
+import { type ListedFile, type ListOptions, pageBytesMax, pagesMax } from "./list-files.ts";
+import { isSafePath, unsafeName } from "./safe-paths.ts";
 
 export interface HubRequest extends HubLocation {
   /** The Hub's URL without a final slash. */

@@ -2,12 +2,12 @@
 // download. The server chooses the names, so each path is checked.
 
 import { err, IoError, ok, type Result } from "@sampan/env";
-import { isFileName } from "@sampan/env/files";
 import type { Refusal } from "../source/source.ts";
 import { decodeUrlPart, parseFileRequest, redactUrl, refusal } from "./file-request.ts";
 import type { DirectoryEntry, FileRequest, FileSource } from "./file-source.ts";
 import type { OriginSource } from "./origin-source.ts";
 import { isS3Url, listS3, type S3Options } from "./s3.ts";
+import { isSafeName, isSafePath, unsafeName } from "./safe-paths.ts";
 
 /** The number of directories, or of pages of an S3 listing. */
 export const pagesMax = 10_000;
@@ -142,16 +142,4 @@ async function readPage(
     chunks.push(chunk);
   }
   return ok(Buffer.concat(chunks));
-}
-
-export function isSafePath(path: string): boolean {
-  return path.split("/").every(isSafeName);
-}
-
-function isSafeName(name: string): boolean {
-  return isFileName(name) && !/[\\\p{Cs}]/u.test(name);
-}
-
-export function unsafeName(name: string): string {
-  return `${JSON.stringify(name.slice(0, 200))} is not a safe file name`;
 }

@@ -214,6 +214,7 @@ export function createSupernode(
       blocks: blocks.lists,
       images,
       lostAgents,
+      onReceived: swarmHooks.onReceived,
       createTicket: (digest, link, trust) => createTicket(digest, link.node, trust),
     },
     ending.signal,

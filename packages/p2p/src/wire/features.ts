@@ -21,6 +21,8 @@ const firstVersions = {
   blocks: 7,
   /** `pull-report` can have the cause `preheat-stopped`. */
   "stopped-preheats": 7,
+  /** `find-file` asks for the content of a small file, and `file-found` has it. */
+  "small-files": 7,
 } as const;
 
 /** The compression formats for pieces, best first. A node of release 0.6.0 may have only Brotli. */

@@ -1,7 +1,18 @@
 // Messages about files. An error is sent as `refused`.
 
 import type { Digest } from "@sampan/oci/model";
-import { type Field, FrameError, flag, list, record, text, u32, u48 } from "./fields.ts";
+import {
+  bytes,
+  type Field,
+  FrameError,
+  flag,
+  list,
+  record,
+  text,
+  trailing,
+  u32,
+  u48,
+} from "./fields.ts";
 import { parseSwarmId } from "./file-id.ts";
 import { type Forms, form, headerBytesMax, type RequestNumber, request, ticket } from "./forms.ts";
 
@@ -21,6 +32,8 @@ export type FileMessage =
       readonly filteredQueryParams: readonly string[];
       /** The version to download. Empty asks only for the file's description. */
       readonly version: string;
+      /** Asks for a small file's content with its description. It needs the feature `small-files`. */
+      readonly wantsContent?: boolean | undefined;
     }
   | {
       readonly type: "file-found";
@@ -32,6 +45,8 @@ export type FileMessage =
       readonly headers: readonly WireHeader[];
       /** Empty unless the request named the current version, or if there are only segments. */
       readonly ticket: Uint8Array;
+      /** The whole file, if the request asked for it and it has at most `inlineFileBytesMax` bytes. */
+      readonly content?: Uint8Array | undefined;
     }
   /** Continues a download that `find` or `find-file` authorized. */
   | {
@@ -67,6 +82,8 @@ export type FileMessage =
 export const noLeaseStatus = 410;
 export const busyStatus = 429;
 
+/** A larger file always has a swarm. */
+export const inlineFileBytesMax = 256 * 1024;
 /** The limit on a version, in characters. */
 export const versionCharsMax = 2_048;
 /** The limit on the entries of each list. */
@@ -95,6 +112,7 @@ export const fileForms: Forms<FileMessage> = {
     headers,
     filteredQueryParams: list(value, fileListMax),
     version,
+    wantsContent: trailing(flag),
   }),
   "file-found": form(65, {
     request,
@@ -104,6 +122,7 @@ export const fileForms: Forms<FileMessage> = {
     ranges: flag,
     headers,
     ticket,
+    content: trailing(bytes(inlineFileBytesMax)),
   }),
   "find-segment": form(66, { request, id: swarmId, registry: value, offset: u48, bytesMax: u48 }),
   "segment-found": form(67, { request, id: swarmId, start: u48, bytes: u48, ticket }),

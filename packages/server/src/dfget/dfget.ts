@@ -1,8 +1,6 @@
 // Assembles `dfget`: the source, the route through the swarm, and the download of each file.
 
-import { join } from "node:path";
-import { err, errorCode, errorMessage } from "@sampan/env";
-import { Semaphore } from "@sampan/env/async";
+import { err, errorCode } from "@sampan/env";
 import type { NodeEnv } from "@sampan/env/node";
 import {
   type AcquireLock,
@@ -10,37 +8,29 @@ import {
   checkOutput,
   createThrottle,
   type Download,
-  type Downloaded,
-  type DownloadObserver,
   downloadFile,
-  withHubRemedy,
+  hubRemedy,
+  TreeWriter,
+  withRemedy,
 } from "@sampan/p2p/dfget";
-import type { FileSource, HubFile, OriginSource } from "@sampan/p2p/files";
+import type { FileSource, OriginSource } from "@sampan/p2p/files";
 import { Closers } from "../closers.ts";
 import { acquireLock } from "../data-directory/directory-lock.ts";
+import type { Artifact } from "./artifact.ts";
 import type { Listing } from "./listing.ts";
 import { openRoutes, type RouteOptions } from "./routes.ts";
+import { type DfgetObserver, type Run, saveTree } from "./tree.ts";
 
 export { invalidHubUrl, parseFileDigest, parseHubUrl, signatureOf } from "@sampan/p2p/dfget";
 export type { HubRequest } from "@sampan/p2p/files";
 export { parseIncludes } from "./includes.ts";
+export type { DfgetObserver, Outcome } from "./tree.ts";
 
 export interface Dfget extends Omit<Download, "observer">, RouteOptions, Listing {
   /** Skips certificate verification when this process reads the source. */
   readonly insecure?: boolean;
-}
-
-export type Outcome =
-  | ({ readonly kind: "saved" } & Downloaded)
-  | { readonly kind: "exists" }
-  | { readonly kind: "failed"; readonly reason: string };
-
-export interface DfgetObserver {
-  /** `route` completes the sentence "downloading …". */
-  planned(files: number, route: string): void;
-  notice?(message: string): void;
-  observe(output: string): DownloadObserver;
-  finished(output: string, outcome: Outcome): void;
+  /** Present for an `oci://` URL, whose output is a directory. */
+  readonly artifact?: Artifact | undefined;
 }
 
 const sourceStallMs = 30_000;
@@ -48,6 +38,7 @@ const sourceResponseMs = 240_000;
 
 /** The sources load on first use, because a download through an agent needs none of them. */
 const sources = () => import("@sampan/p2p/files");
+const artifacts = () => import("./artifact.ts");
 
 /**
  * Throws an IoError if a single file fails. The failure of a file in a directory is an outcome,
@@ -59,7 +50,8 @@ export async function runDfget(
   observer: DfgetObserver,
   signal: AbortSignal,
 ): Promise<void> {
-  const { directory, s3 } = options;
+  const { artifact, directory, s3 } = options;
+  const connections = options.connections * (directory?.concurrentFiles ?? 1);
   const closers = new Closers({ error: (...line) => env.log.error(...line) });
   try {
     let opened: Promise<OriginSource> | undefined;
@@ -69,17 +61,22 @@ export async function runDfget(
           hosts: null,
           stallMs: sourceStallMs,
           responseMs: sourceResponseMs,
-          connectionsMax: options.connections * (directory?.concurrentFiles ?? 1),
+          connectionsMax: connections,
           insecure: options.insecure ?? false,
         }),
       );
       return opened;
     };
     closers.add("connections to the source", async () => (await opened)?.close());
-    const origin: FileSource = {
+    let origin: FileSource = {
       stat: async (...args) => (await openOrigin()).stat(...args),
       read: async (...args) => (await openOrigin()).read(...args),
     };
+    if (artifact !== undefined) {
+      const remote = await artifact.connect(env, connections);
+      closers.add("connections to the registry", async () => remote.close());
+      origin = (await artifacts()).registryFilesOf(remote, artifact);
+    }
     const notice = (message: string) => observer.notice?.(message);
     if (directory === null) await checkOutput(options.output, options.overwrite);
     const routes = await openRoutes(env, { origin, closers, notice }, options, signal);
@@ -89,24 +86,26 @@ export async function runDfget(
       acquireLock: lock,
       throttle: createThrottle(env.clock, options.rate),
     };
-    const save = async (
-      { file: named, digest }: Omit<HubFile, "path">,
-      output: string,
-    ): Promise<Outcome> => {
+    const save: Run["save"] = async (through, { file: named, digest, use }, output) => {
       const file = /^s3:/i.test(named.url)
         ? accepted(await (await sources()).resolveS3(env, named, s3))
         : named;
-      const download = {
+      const download: Download = {
         ...options,
+        // An archive is only read, and a damaged one from an earlier run is replaced.
+        ...(use && {
+          overwrite: true,
+          delivery: options.delivery === "stream" ? "stream" : "copy",
+        }),
         file,
         digest: options.digest ?? digest,
         output,
         observer: observer.observe(output),
       };
       try {
-        return { kind: "saved", ...(await downloadFile(env, deps, download, signal)) };
+        return { kind: "saved", ...(await downloadFile(env, through, download, signal)) };
       } catch (error) {
-        throw options.hub === undefined ? error : withHubRemedy(error);
+        throw explained(error, options);
       }
     };
     const list = async () => {
@@ -118,38 +117,31 @@ export async function runDfget(
       );
     };
     if (directory === null) {
-      const wanted = options.hub === undefined ? options : (await list())[0];
+      const wanted = options.hub === undefined ? { ...options, path: "" } : (await list())[0];
       observer.planned(1, routes.description);
-      observer.finished(options.output, await save(wanted, options.output));
+      observer.finished(options.output, await save(deps, wanted, options.output));
       return;
     }
 
-    const listed = await list();
-    const { hasDigest } = await import("./listing.ts");
-    observer.planned(listed.length, routes.description);
-    const update = async (file: HubFile, output: string): Promise<Outcome> => {
-      if (file.digest && (await hasDigest(output, file.digest, signal))) return { kind: "exists" };
-      return await save(file, output);
-    };
-    const saveListed = async (file: HubFile): Promise<void> => {
-      if (signal.aborted) return;
-      const output = join(options.output, file.path);
-      const outcome = await update(file, output).catch((error) => outcomeOf(error, file));
-      if (!signal.aborted) observer.finished(output, outcome);
-    };
-    const slots = new Semaphore(directory.concurrentFiles);
-    await Promise.all(listed.map((file) => slots.run(1, () => saveListed(file))));
-    signal.throwIfAborted();
+    const writer = new TreeWriter(lock);
+    closers.add("output directories", () => writer.close());
+    const { description } = routes;
+    const run = { env, deps: { ...deps, writer }, options, description, observer, signal, save };
+    if (artifact === undefined) await saveTree(run, await list(), directory);
+    else await (await artifacts()).saveArtifact(run, artifact, directory);
+  } catch (error) {
+    throw explained(error, options);
   } finally {
     await closers.close();
   }
 }
 
-/** A file that exists is skipped, so that running the command again completes the directory. */
-function outcomeOf(error: unknown, { digest }: HubFile): Outcome {
-  if (errorCode(error) !== "exists") return { kind: "failed", reason: errorMessage(error) };
-  if (digest === null) return { kind: "exists" };
-  return { kind: "failed", reason: "it exists with other content; use --overwrite to replace it" };
+/** Gives a refusal the remedy for its kind of URL. */
+function explained(error: unknown, { artifact, hub }: Dfget): unknown {
+  if (hub !== undefined) return withRemedy(error, hubRemedy);
+  if (artifact === undefined) return error;
+  const remedy = `; check the name, or log in with \`sampan login ${artifact.registry}\``;
+  return withRemedy(error, (status) => (status === 401 || status === 403 ? remedy : ""));
 }
 
 const lock: AcquireLock = async (path) => {

@@ -1,10 +1,8 @@
 // Lists the files of a directory or of a Hugging Face URL. A plain download does not load this.
 
-import { createReadStream } from "node:fs";
-import { stat } from "node:fs/promises";
 import { type Clock, IoError } from "@sampan/env";
 import type { Download } from "@sampan/p2p/dfget";
-import { accepted, computeDigest, type FileDigest, Waiter } from "@sampan/p2p/dfget";
+import { accepted, Waiter } from "@sampan/p2p/dfget";
 import type { HubRequest, S3Options } from "@sampan/p2p/files";
 import { type HubFile, listFiles, listHubFiles, type OriginSource } from "@sampan/p2p/files";
 
@@ -75,15 +73,4 @@ export function checkDistinct(
     }
     seen.set(folded, path);
   }
-}
-
-/** Returns true if the path is a file with that content. */
-export async function hasDigest(
-  path: string,
-  digest: FileDigest,
-  signal: AbortSignal,
-): Promise<boolean> {
-  if (!(await stat(path).catch(() => null))?.isFile()) return false;
-  const content = createReadStream(path, { signal, highWaterMark: 1024 * 1024 });
-  return (await computeDigest(digest.algorithm, content, digest.prefix)) === digest.value;
 }

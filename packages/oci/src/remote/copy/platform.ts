@@ -1,6 +1,7 @@
 // Parses platform names and selects the matching image of an index (OCI image-spec,
 // image-index.md).
 
+import { endianness } from "node:os";
 import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import { tryParseJsonObject } from "@sampan/env/parse";
@@ -51,4 +52,18 @@ export function platformOfConfig(bytes: Uint8Array): PlatformChoice | null {
   const { os, architecture, variant } = tryParseJsonObject(Buffer.from(bytes).toString()) ?? {};
   if (typeof os !== "string" || typeof architecture !== "string") return null;
   return { os, architecture, variant: typeof variant === "string" ? variant : null };
+}
+
+/** Node's names for architectures, where they differ from those of the OCI image specification. */
+const architectures: Readonly<Record<string, string>> = {
+  x64: "amd64",
+  ia32: "386",
+  ppc64: endianness() === "LE" ? "ppc64le" : "ppc64",
+};
+
+/** Containers on macOS run in a Linux virtual machine. */
+export function ownPlatform(): PlatformChoice {
+  const architecture = architectures[process.arch] ?? process.arch;
+  const os = process.platform === "win32" ? "windows" : "linux";
+  return { os, architecture, variant: architecture === "arm" ? "v7" : null };
 }

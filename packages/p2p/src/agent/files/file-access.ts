@@ -2,7 +2,7 @@
 // such a grant, because only a supernode can compute a file's ID.
 
 import { type Env, err, ok, type Result } from "@sampan/env";
-import { SingleFlight } from "@sampan/env/async";
+import { RateLimiter, SingleFlight } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
 import { createFileCaller, type FileCaller } from "../../files/file-caller.ts";
 import { filterUrl, requestKey } from "../../files/file-identity.ts";
@@ -16,6 +16,8 @@ export interface FileGrant {
   readonly caller: FileCaller;
   /** Null unless the request named the current version, and it fits in the supernode's cache. */
   readonly ticket: Uint8Array | null;
+  /** The whole file, if it is small and came from `fetch`. */
+  readonly content?: Uint8Array | undefined;
 }
 
 type Answer = Result<FileGrant, Refusal>;
@@ -24,6 +26,8 @@ type Answer = Result<FileGrant, Refusal>;
 export interface FileAccess {
   /** Always asks a supernode. An empty `version` asks only for the file's description. */
   ask(file: FileRequest, version: string, signal: AbortSignal): Promise<Answer>;
+  /** Asks for the file's description, and for its content if it is small. */
+  fetch(file: FileRequest, signal: AbortSignal): Promise<Answer>;
   /** Like `ask`, but reuses a recent grant, because a download reads many ranges. */
   find(file: FileRequest, version: string, signal: AbortSignal): Promise<Answer>;
 }
@@ -31,7 +35,18 @@ export interface FileAccess {
 const grantMs = 5_000;
 const grantsMax = 256;
 
-export function createFileAccess(env: Env, supernodes: Pick<Supernodes, "findFile">): FileAccess {
+interface Question {
+  readonly version: string;
+  readonly wantsContent?: true;
+}
+
+/** `downloadRate` limits the content of small files, in bytes per second. */
+export function createFileAccess(
+  env: Env,
+  supernodes: Pick<Supernodes, "findFile">,
+  downloadRate: number | null = null,
+): FileAccess {
+  const limiter = new RateLimiter(env.clock, downloadRate);
   const flights = new SingleFlight<string, Answer>();
   const grants = new BoundedCache<string, FileGrant>({
     max: grantsMax,
@@ -41,7 +56,7 @@ export function createFileAccess(env: Env, supernodes: Pick<Supernodes, "findFil
 
   const askSupernode = async (
     file: FileRequest,
-    version: string,
+    { version, wantsContent }: Question,
     signal: AbortSignal,
   ): Promise<Answer> => {
     const { names, url } = filterUrl(file);
@@ -49,7 +64,7 @@ export function createFileAccess(env: Env, supernodes: Pick<Supernodes, "findFil
       return err(refusal(501, "too many filtered query parameters, or the version is too long"));
     }
     const headers = file.headers.map(([name, value]) => ({ name, value }));
-    const query = { url: file.url, headers, filteredQueryParams: names, version };
+    const query = { url: file.url, headers, filteredQueryParams: names, version, wantsContent };
     const answer = await supernodes.findFile(url, query, signal);
     if (answer === null) {
       return err(refusal(503, "no supernode that distributes files is responding"));
@@ -63,21 +78,26 @@ export function createFileAccess(env: Env, supernodes: Pick<Supernodes, "findFil
       headers: Object.fromEntries(found.headers.map(({ name, value }) => [name, value])),
     };
     const ticket = found.ticket.length > 0 ? found.ticket : null;
-    return ok({ caller: createFileCaller(file, info, found.id), ticket });
+    // A copy does not depend on the frame's buffer.
+    const content = found.content?.length === found.bytes ? Buffer.from(found.content) : undefined;
+    limiter.spend(content?.length ?? 0);
+    if (content && limiter.debtMs() > 0) await env.clock.sleep(limiter.debtMs(), signal);
+    return ok({ caller: createFileCaller(file, info, found.id), ticket, content });
   };
 
   const get = async (
     file: FileRequest,
-    { version, mayReuse }: { readonly version: string; readonly mayReuse: boolean },
+    { mayReuse, ...question }: Question & { readonly mayReuse: boolean },
     signal: AbortSignal,
   ): Promise<Answer> => {
     const url = parseFileRequest(file);
     if (!url.ok) return url;
-    const key = `${requestKey(file)} ${version}`;
+    const { version, wantsContent } = question;
+    const key = `${wantsContent ? "content" : "grant"} ${requestKey(file)} ${version}`;
     const known = mayReuse ? grants.get(key) : undefined;
     if (known !== undefined) return ok(known);
     const answer = await flights.runUnlessAborted(key, signal, (until) =>
-      askSupernode(file, version, until),
+      askSupernode(file, question, until),
     );
     if (answer.ok && answer.value.caller.info.version === version) grants.set(key, answer.value);
     else grants.delete(key);
@@ -86,6 +106,8 @@ export function createFileAccess(env: Env, supernodes: Pick<Supernodes, "findFil
 
   return {
     ask: (file, version, signal) => get(file, { version, mayReuse: false }, signal),
+    fetch: (file, signal) =>
+      get(file, { version: "", wantsContent: true, mayReuse: false }, signal),
     find: (file, version, signal) => get(file, { version, mayReuse: true }, signal),
   };
 }

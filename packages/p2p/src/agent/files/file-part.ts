@@ -4,7 +4,10 @@ import type { Env } from "@sampan/env";
 import { type ByteRange, pieceIndexAt, pieceRange } from "@sampan/oci/model";
 import type { ByteCounts } from "../../files/agent-events.ts";
 import { isFileCaller } from "../../files/file-caller.ts";
+import type { HeldBlob } from "../../pieces/piece-store.ts";
+import { isFileId } from "../../wire/file-id.ts";
 import type { BlobRequest } from "../../wire/messages.ts";
+import type { Permission } from "../access/permissions.ts";
 import type { Download } from "../downloads/download.ts";
 import type { Downloads } from "../downloads/downloads.ts";
 import { verifyCached } from "../ranges/range-reads.ts";
@@ -24,15 +27,24 @@ export interface Part {
   close(): void;
 }
 
+/** A whole file or blob in the cache, which stays there until `close`. */
+export interface HeldFile extends Pick<Part, "ready" | "counts" | "close"> {
+  readonly held: HeldBlob;
+  /** Resolves with false if the content is wrong, or the download has ended. */
+  readonly complete: Promise<boolean>;
+  /** Returns false while the caller may not have the stored file. */
+  isReadable(): boolean;
+  /** Has a corrupt piece downloaded again. */
+  repair(): void;
+}
+
 export interface PartDeps {
   readonly downloads: Pick<Downloads, "open" | "close">;
   readonly hasSupernode: () => boolean;
 }
 
-export interface PartRequest {
+export interface PartRequest extends Omit<Permission, "content"> {
   readonly wanted: BlobRequest;
-  readonly bytes: number;
-  readonly ticket: Uint8Array;
   readonly range: ByteRange;
 }
 
@@ -45,11 +57,12 @@ const supernodeStallMs = 20_000;
 export async function openPart(
   { clock }: Env,
   { downloads, hasSupernode }: PartDeps,
-  { wanted, bytes, ticket, range }: PartRequest,
+  { wanted, range, ...granted }: PartRequest,
 ): Promise<Part> {
+  const { bytes } = granted;
   // If the origin supports no ranges, the supernode can read the file only in order.
   const inOrder = isFileCaller(wanted) && !wanted.info.ranges;
-  const permission = { bytes, ticket, content: null };
+  const permission = { ...granted, content: null };
   const download = await downloads.open(wanted, permission, inOrder ? undefined : { range });
   const { membership } = download;
   const { have } = membership.held;
@@ -95,14 +108,32 @@ export async function openPart(
       const overlap = ({ start, end }: ByteRange): number =>
         Math.max(Math.min(end, returned.end) - Math.max(start, returned.start), 0);
       const fromPeers = membership.traffic.peer - before.peer;
-      const received = fromPeers + membership.traffic.supernode - before.supernode;
+      const fromSource = membership.traffic.source - before.source;
+      const received = fromPeers + fromSource + membership.traffic.supernode - before.supernode;
       const total = overlap(range);
       // The traffic of a whole read is exact, also after repairs. A range gets its share of it.
       const stored = total === bytes ? 0 : cached.reduce((sum, piece) => sum + overlap(piece), 0);
       const fetched = Math.min(total - stored, received);
-      const peer = received === 0 ? 0 : Math.round(fetched * (fromPeers / received));
-      return { cache: total - fetched, peer, supernode: fetched - peer, source: 0 };
+      const shareOf = (part: number): number => part && Math.round(fetched * (part / received));
+      const peer = shareOf(fromPeers);
+      const source = shareOf(fromPeers + fromSource) - peer;
+      return { cache: total - fetched, peer, supernode: fetched - peer - source, source };
     },
     close: () => downloads.close(download),
+  };
+}
+
+/** `part` covers the whole download. */
+export function heldFileOf({ download, ...part }: Part, caller: BlobRequest): HeldFile {
+  const { complete, held } = download.membership;
+  return {
+    ...part,
+    held,
+    complete,
+    // An open file cannot be taken back, and another registry's pieces may yet fill an unverified blob.
+    isReadable: () =>
+      isFileId(held.digest) || (held.proved && download.mayServe(caller, true).type === "yes"),
+    // The repair needs a ticket.
+    repair: () => download.dispatch({ type: "ticket-needed" }),
   };
 }

@@ -14,7 +14,9 @@ import {
   readPath,
   statPath,
 } from "../../files/agent-protocol.ts";
+import { isArtifactUrl } from "../../files/artifact-url.ts";
 import { refusal } from "../../files/file-request.ts";
+import type { FileInfo } from "../../files/file-source.ts";
 import { SourceWait } from "../../files/waits.ts";
 import type { HttpHandler } from "../mirror/mirror.ts";
 import type { SwarmFiles } from "./files.ts";
@@ -23,6 +25,8 @@ import { handOver } from "./hand-over.ts";
 export interface FileRouteDeps {
   readonly files: SwarmFiles;
   readonly filesFromSwarm: SwarmFiles;
+  readonly artifacts: SwarmFiles;
+  readonly artifactsFromSwarm: SwarmFiles;
 }
 
 const paths = [statPath, readPath, handOverPath];
@@ -64,7 +68,8 @@ async function answer(
     return fail(response, { refusal: refusal(400, "the request is not a valid file query") });
   }
   const { file, info, range } = query;
-  const source = query.disableBackToSource ? deps.filesFromSwarm : deps.files;
+  const kind = isArtifactUrl(file) ? "artifacts" : "files";
+  const source = query.disableBackToSource ? deps[`${kind}FromSwarm`] : deps[kind];
   if (info !== undefined && query.handOver !== undefined) {
     const held = await source.hold(file, info, signal);
     if (held === null)
@@ -82,6 +87,13 @@ async function answer(
     } finally {
       held.close();
     }
+  }
+  if (query.wantsContent) {
+    const found = await source.describe(file, signal);
+    if (!found.ok) return fail(response, { refusal: found.error });
+    const { content } = found.value;
+    if (content === undefined) return sendJson(response, 200, found.value.info);
+    return sendSmallFile(response, found.value.info, content.bytes);
   }
   if (info === undefined || range === undefined) {
     const stat = await source.stat(file, signal);
@@ -120,6 +132,13 @@ async function sendEvents(
   } finally {
     timer.cancel();
   }
+}
+
+function sendSmallFile(response: ServerResponse, info: FileInfo, content: Uint8Array): void {
+  const head = Buffer.from(lineOf({ info }) + lineOf({ data: content.length }));
+  const body = Buffer.concat([head, content]);
+  response.writeHead(200, { "content-type": eventsType, "content-length": body.length });
+  response.end(body);
 }
 
 function lineOf(event: AgentEvent): string {

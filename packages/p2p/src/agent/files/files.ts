@@ -5,20 +5,33 @@
 import { type Env, errorCode, IoError, ok, type Result } from "@sampan/env";
 import { type FileCaller, oneTimeVersion } from "../../files/file-caller.ts";
 import { changedError, isDenial, redactUrl } from "../../files/file-request.ts";
-import type { FileInfo, FileRange, FileRequest, FileSource } from "../../files/file-source.ts";
+import type {
+  DescribedFile,
+  DescribingSource,
+  FileInfo,
+  FileRange,
+  FileRequest,
+  FileSource,
+} from "../../files/file-source.ts";
 import { sliceStream } from "../../files/slice.ts";
 import { waitOf } from "../../files/waits.ts";
 import type { Refusal } from "../../source/source.ts";
 import type { ReadRange } from "../downloads/download.ts";
 import type { Segments } from "../downloads/segments.ts";
+import type { CachedCopies } from "./cached-copies.ts";
 import type { FileAccess, FileGrant } from "./file-access.ts";
-import { type ByteCounts, openPart, type Part, type PartDeps } from "./file-part.ts";
+import {
+  type ByteCounts,
+  type HeldFile,
+  heldFileOf,
+  openPart,
+  type PartDeps,
+} from "./file-part.ts";
 import { watchSlowOrigins } from "./slow-origins.ts";
 
 export type { ByteCounts };
-export type HeldFile = Pick<Part, "download" | "ready" | "counts" | "close">;
 
-export interface SwarmFiles extends FileSource {
+export interface SwarmFiles extends DescribingSource {
   /** Adds to `counts` by the time that the stream ends. */
   read(
     file: FileRequest,
@@ -34,6 +47,7 @@ export interface SwarmFiles extends FileSource {
 export interface SwarmFilesDeps extends PartDeps {
   readonly access: FileAccess;
   readonly segments: Pick<Segments, "parts">;
+  readonly copies: CachedCopies;
   /** Null disables back-to-source. */
   readonly origin: FileSource | null;
 }
@@ -41,11 +55,12 @@ export interface SwarmFilesDeps extends PartDeps {
 type SharedRange = ReadRange & FileRange;
 
 const lateAnswerMs = 1_000;
+const copyChunkBytes = 1024 * 1024;
 /** A few long reads at a time get a large buffer, which saves CPU time. The others read small chunks. */
 const large = { chunkBytes: 2 * 1024 * 1024, rangeBytesMin: 4 * 1024 * 1024, readersMax: 8 };
 
 export function createSwarmFiles(env: Env, deps: SwarmFilesDeps): SwarmFiles {
-  const { segments } = deps;
+  const { copies, segments } = deps;
   const { access, origin } =
     deps.origin === null ? deps : watchSlowOrigins(env.clock, deps.access, deps.origin);
 
@@ -130,25 +145,48 @@ export function createSwarmFiles(env: Env, deps: SwarmFilesDeps): SwarmFiles {
     yield* countSource(read.value, counts);
   }
 
+  /** Describes a file from the supernode's answer, or else from the origin. */
+  const infoOf = async (
+    file: FileRequest,
+    found: Result<FileGrant, Refusal>,
+    signal: AbortSignal,
+  ): Promise<Result<FileInfo, Refusal>> => {
+    if (found.ok) return ok(found.value.caller.info);
+    const direct = (await fallbackFor(found.error)?.stat(file, signal)) ?? found;
+    if (direct.ok || found.error.status !== 501 || !isDenial(direct.error)) return direct;
+    // The origin has accepted the supernode's request and denied this one.
+    const again = await access.ask(file, oneTimeVersion, signal);
+    return again.ok ? ok(again.value.caller.info) : direct;
+  };
+
+  const openCopy = async (file: FileRequest, info: FileInfo, signal: AbortSignal) =>
+    origin && (await copies.open(file, { info, origin }, signal));
+
   return {
-    async stat(file, signal) {
-      const found = await access.ask(file, "", signal);
-      if (found.ok) return ok(found.value.caller.info);
-      const direct = (await fallbackFor(found.error)?.stat(file, signal)) ?? found;
-      if (direct.ok || found.error.status !== 501 || !isDenial(direct.error)) return direct;
-      // The origin has accepted the supernode's request and denied this one.
-      const again = await access.ask(file, oneTimeVersion, signal);
-      return again.ok ? ok(again.value.caller.info) : direct;
+    stat: async (file, signal) => infoOf(file, await access.ask(file, "", signal), signal),
+    async describe(file, signal): Promise<Result<DescribedFile, Refusal>> {
+      const found = await access.fetch(file, signal);
+      const info = await infoOf(file, found, signal);
+      if (!info.ok) return info;
+      const bytes = found.ok ? found.value.content : undefined;
+      if (bytes !== undefined)
+        return ok({ info: info.value, content: { bytes, from: "supernode" } });
+      if (found.ok) copies.expect(file, found.value.caller);
+      return ok({ info: info.value });
     },
     async hold(file, info, signal) {
       if (info.version === null || !info.bytes) return null;
+      const copy = await openCopy(file, info, signal);
+      if (copy !== null) return copy;
       const found = await access.find(file, info.version, signal);
       throwIfWait(found);
       if (!found.ok || !isSameVersion(found.value.caller, info)) return null;
-      return await openWhole(found.value, { start: 0, end: info.bytes }).catch((error: unknown) => {
+      const all = { start: 0, end: info.bytes };
+      const whole = await openWhole(found.value, all).catch((error: unknown) => {
         if (error instanceof IoError) return null;
         throw error;
       });
+      return whole && heldFileOf(whole, found.value.caller);
     },
     // biome-ignore lint/complexity/useMaxParams: it extends the signature of FileSource.read.
     async read(file, info, range, signal, counts = { cache: 0, peer: 0, supernode: 0, source: 0 }) {
@@ -159,6 +197,8 @@ export function createSwarmFiles(env: Env, deps: SwarmFilesDeps): SwarmFiles {
       if (info.version === null || info.bytes === null) {
         if (origin !== null) return await readFrom(origin);
       }
+      const copy = await openCopy(file, info, signal);
+      if (copy !== null) return ok(readCopy(copy, range, counts));
       const found = await access.find(file, info.version ?? "", signal);
       if (!found.ok) {
         const fallback = fallbackFor(found.error);
@@ -183,7 +223,26 @@ function throwIfWait(answer: Result<unknown, Refusal>): void {
   if (wait !== null) throw wait;
 }
 
-async function* countSource(chunks: AsyncIterable<Uint8Array>, counts: ByteCounts) {
+/** Closes the copy at the end. */
+async function* readCopy({ close, held }: HeldFile, range: FileRange, counts: ByteCounts) {
+  const end = Math.min(range.end ?? held.bytes, held.bytes);
+  try {
+    for (let at = range.start; at < end; at += copyChunkBytes) {
+      const chunk = await held
+        .read(at, Math.min(at + copyChunkBytes, end))
+        .catch((error: unknown) => {
+          // The client repeats an interrupted read, and a damaged copy is not found again.
+          throw new IoError("interrupted", "cannot read the cached copy of the file", error);
+        });
+      counts.cache += chunk.length;
+      yield chunk;
+    }
+  } finally {
+    close();
+  }
+}
+
+export async function* countSource(chunks: AsyncIterable<Uint8Array>, counts: ByteCounts) {
   for await (const chunk of chunks) {
     counts.source += chunk.length;
     yield chunk;

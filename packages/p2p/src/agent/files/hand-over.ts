@@ -6,11 +6,11 @@ import { constants, fchmodSync, fstatSync } from "node:fs";
 import { link, open, readdir, readlink } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { type Clock, errorCode, IoError } from "@sampan/env";
-import { sleepUnlessAborted } from "@sampan/env/async";
+import { sleepUnlessAborted, unlessAborted } from "@sampan/env/async";
 import { pieceIndexAt } from "@sampan/oci/model";
 import { type AgentEvent, inodeOf } from "../../files/agent-events.ts";
 import { type HandOverRequest, inboxName } from "../../files/agent-protocol.ts";
-import type { HeldFile } from "./files.ts";
+import type { HeldFile } from "./file-part.ts";
 
 /** The pause between events, so that each covers many pieces. */
 const progressMs = 200;
@@ -24,13 +24,26 @@ export async function* handOver(
   { start, hardLink, inbox }: HandOverRequest,
   signal: AbortSignal,
 ): AsyncGenerator<AgentEvent> {
-  const { complete, held } = source.download.membership;
+  const { complete, held } = source;
   const completed = new AbortController();
   void complete.then(() => completed.abort());
   let linked: null | string | undefined;
   const first = pieceIndexAt(held.bytes, start);
   for (let repairs = 0; start < held.bytes;) {
     const end = await source.ready(start, signal);
+    if (!source.isReadable()) {
+      yield { stored: end };
+      if (end < held.bytes) {
+        await source.ready(end, signal);
+        await sleepUnlessAborted(clock, progressMs, completed.signal);
+        continue;
+      }
+      // `complete` settles only once, and a piece may have been repaired since.
+      const isVerified = (await unlessAborted(complete, signal)) && (await held.prove());
+      if (!isVerified || !source.isReadable()) {
+        throw new IoError("uncached", `the agent cannot verify its copy of ${held.digest}`);
+      }
+    }
     const run = { first, count: pieceIndexAt(held.bytes, end - 1) - first + 1 };
     const isLinkable = hardLink && end === held.bytes;
     const check = () => (isLinkable ? held.expose() : held.check(run));
@@ -39,8 +52,7 @@ export async function* handOver(
       repairs = 0;
     } catch (error) {
       if (errorCode(error) !== "corrupt" || ++repairs > repairsMax) throw error;
-      // The repair needs a ticket.
-      source.download.dispatch({ type: "ticket-needed" });
+      source.repair();
       continue;
     }
     const { file, have } = held;

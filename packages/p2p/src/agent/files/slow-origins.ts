@@ -16,6 +16,8 @@ const rememberedMs = 60_000;
 const filesMax = 256;
 const tooSlow = err(refusal(504, "the source responds too slowly for the supernode"));
 
+type Answer = ReturnType<FileAccess["ask"]>;
+
 /** The returned `access` refuses a file at once if the returned `origin` was slow to describe it. */
 export function watchSlowOrigins(
   clock: Clock,
@@ -24,8 +26,8 @@ export function watchSlowOrigins(
 ): { readonly access: FileAccess; readonly origin: FileSource } {
   const slowFiles = new BoundedCache<string, true>({ max: filesMax, clock, ttlMs: rememberedMs });
   const unlessSlow =
-    (ask: FileAccess["ask"]): FileAccess["ask"] =>
-    async (file, ...rest) =>
+    <Rest extends unknown[]>(ask: (file: FileRequest, ...rest: Rest) => Answer) =>
+    async (file: FileRequest, ...rest: Rest): Answer =>
       slowFiles.has(requestKey(file)) ? tooSlow : ask(file, ...rest);
 
   /** An origin may be slow only until it has the file in its own cache. */
@@ -51,7 +53,11 @@ export function watchSlowOrigins(
   };
 
   return {
-    access: { ask: unlessSlow(access.ask), find: unlessSlow(access.find) },
+    access: {
+      ask: unlessSlow(access.ask),
+      fetch: unlessSlow(access.fetch),
+      find: unlessSlow(access.find),
+    },
     origin: { stat, read: (...request) => origin.read(...request) },
   };
 }

@@ -1,11 +1,10 @@
 // Loads preheated content into the agent's cache along the path of a pull. The job's credential
 // authorizes only this load: every later client is still authorized with its own.
 
-import { endianness } from "node:os";
 import { type Env, errorCode, IoError, ok, type Result } from "@sampan/env";
 import { unlessAborted } from "@sampan/env/async";
 import { pieceCount, pieceRange } from "@sampan/oci/model";
-import type { PlatformChoice } from "@sampan/oci/remote";
+import { ownPlatform } from "@sampan/oci/remote";
 import { piecesOf, runsOf } from "../../core/runs.ts";
 import { Waiter } from "../../files/waits.ts";
 import { granted, type Loader, loadStallMs, requireSize } from "../../preheat/task.ts";
@@ -159,18 +158,4 @@ export function createAgentLoader(env: Env, deps: AgentLoaderDeps): Loader {
       report(caller.info.bytes);
     },
   };
-}
-
-/** Node's names for architectures, where they differ from those of the OCI image specification. */
-const architectures: Readonly<Record<string, string>> = {
-  x64: "amd64",
-  ia32: "386",
-  ppc64: endianness() === "LE" ? "ppc64le" : "ppc64",
-};
-
-/** Containers on macOS run in a Linux virtual machine. */
-function ownPlatform(): PlatformChoice {
-  const architecture = architectures[process.arch] ?? process.arch;
-  const os = process.platform === "win32" ? "windows" : "linux";
-  return { os, architecture, variant: architecture === "arm" ? "v7" : null };
 }

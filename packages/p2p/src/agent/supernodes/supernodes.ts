@@ -102,7 +102,8 @@ export function createSupernodes(
       const differs =
         "credential" in query && link !== null && upstreams.differs(link, query.registry);
       const withholds = differs && query.credential !== "";
-      const reply = await connection.ask(withholds ? { ...query, credential: "" } : query, signal);
+      const sent = withholds ? { ...query, credential: "" } : understood(query, link);
+      const reply = await connection.ask(sent, signal);
       if (reply !== "late" && reply?.type === "refused" && differs) {
         if (withholds || reply.status === 401) continue;
       }
@@ -187,6 +188,12 @@ export function createSupernodes(
     },
     run: (signal) => connections.run(signal),
   };
+}
+
+/** Leaves out what the supernode on this link does not know. */
+function understood(query: SupernodeRequest, link: Link | null): SupernodeRequest {
+  if (query.type !== "find-file" || link?.supports("small-files")) return query;
+  return { ...query, wantsContent: undefined };
 }
 
 /** Time for the other supernodes to connect, so that each request goes to its owner. */

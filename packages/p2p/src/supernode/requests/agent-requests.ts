@@ -15,6 +15,7 @@ import {
 } from "@sampan/env";
 import { type Digest, formatCacheIdentity, parseDigest, verifyDigest } from "@sampan/oci/model";
 import type { BlockLists } from "../../blocks/block-lists.ts";
+import { type FileCaller, oneTimeVersion } from "../../files/file-caller.ts";
 import { redactUrl } from "../../files/file-request.ts";
 import type { Trust } from "../../identity/identity.ts";
 import type { PieceStore } from "../../pieces/piece-store.ts";
@@ -25,6 +26,7 @@ import { sourceFailure } from "../../source/refusals.ts";
 import { isLoopbackName } from "../../source/registry-location.ts";
 import type { FoundBlob, Refusal, Source } from "../../source/source.ts";
 import { refusalToWire } from "../../source/wire-refusals.ts";
+import { inlineFileBytesMax } from "../../wire/file-messages.ts";
 import { type FoundLayer, queuedNoticeMs } from "../../wire/image-messages.ts";
 import type { Link } from "../../wire/link.ts";
 import {
@@ -43,9 +45,10 @@ import { Permissions } from "../access/permissions.ts";
 import { DeltaRequests, type DeltaRequestsDeps, noDelta } from "../deltas/delta-requests.ts";
 import { FileRequests, type FileRequestsDeps } from "../files/file-requests.ts";
 import type { SegmentedFileDeps } from "../files/segmented-file.ts";
+import { SmallFiles, type SmallFilesDeps } from "../files/small-files.ts";
 import type { Receipts } from "../roll-outs/receipts.ts";
 import type { LostAgents } from "../status/lost-agents.ts";
-import type { Swarms } from "../swarms/swarms.ts";
+import type { Swarms, SwarmsDeps } from "../swarms/swarms.ts";
 import { type AllowedBlob, Blobs } from "./blobs.ts";
 import { Manifests } from "./manifests.ts";
 import { PullBursts } from "./pull-bursts.ts";
@@ -66,6 +69,7 @@ export interface AgentRequestsDeps extends FileRequestsDeps, SegmentedFileDeps {
   readonly source: Source;
   readonly swarms: SegmentedFileDeps["swarms"] &
     Pick<Swarms, "admitIfOpen"> &
+    SmallFilesDeps["swarms"] &
     DeltaRequestsDeps["swarms"];
   readonly pieces: PieceStore;
   readonly loadCodec?: DeltaRequestsDeps["loadCodec"] | undefined;
@@ -76,6 +80,7 @@ export interface AgentRequestsDeps extends FileRequestsDeps, SegmentedFileDeps {
   readonly receipts: Pick<Receipts, "issue">;
   readonly unsentPulls?: UnsentPulls | undefined;
   readonly privateContent?: PrivateContent | undefined;
+  readonly onReceived: SwarmsDeps["onReceived"];
   readonly createTicket: (digest: Digest, link: Link, trust: Trust) => Uint8Array;
 }
 
@@ -124,6 +129,7 @@ export class AgentRequests {
   readonly #bursts: PullBursts;
   readonly #manifests: Manifests;
   readonly #small: SharedContents;
+  readonly #smallFiles: SmallFiles | undefined;
   readonly #open = new Map<NodeId, number>();
   /** The last `trace` message on each link. */
   readonly #traces = new WeakMap<Link, MessageOf<"trace">>();
@@ -161,6 +167,8 @@ export class AgentRequests {
     };
     this.#manifests = new Manifests(env, { ...deps, source: { manifest }, permissions }, signal);
     this.#small = new SharedContents({ bytesMax: smallBytesMax });
+    const { files } = deps;
+    this.#smallFiles = files && new SmallFiles(env, { ...deps, files }, signal);
     this.#answered = env.metrics.counter("sampan_supernode_questions_total", {
       help: "Requests from agents, by request type and result (yes, or an HTTP error status).",
       labels: ["about", "answer"],
@@ -355,12 +363,29 @@ export class AgentRequests {
     const { bytes, ranges, version } = info;
     const headers = Object.entries(info.headers).map(([name, value]) => ({ name, value }));
     const reply = { type: "file-found", request, id, bytes, version, ranges, headers } as const;
+    if (query.wantsContent && bytes <= inlineFileBytesMax && version !== oneTimeVersion) {
+      const content = await this.#fromSource(query, this.#smallFile(link, caller.value));
+      return ok({ ...reply, ticket: new Uint8Array(), content });
+    }
     if (query.version !== version || bytes === 0) return ok({ ...reply, ticket: new Uint8Array() });
+    await this.#smallFiles?.moveToStore(id);
     const whole = await this.#leases.grant(link.node, caller.value, bytes).whole(caller.value);
     if (whole !== null) {
       return ok({ ...reply, ticket: this.#deps.createTicket(id, link, whole.swarm.trust) });
     }
     return ok({ ...reply, ticket: new Uint8Array() });
+  }
+
+  /** Returns undefined after a failure. The agent then asks for the file's swarm, which retries. */
+  async #smallFile(link: Link, caller: FileCaller): Promise<Uint8Array | undefined> {
+    if (caller.info.bytes === 0) return new Uint8Array();
+    const content = await this.#smallFiles?.get(caller).catch((error: unknown) => {
+      if (!(error instanceof IoError)) throw error;
+    });
+    if (!content?.ok) return undefined;
+    const received = { fromPeers: 0, fromSupernode: content.value.length, fromSource: 0 };
+    this.#deps.onReceived(link, received);
+    return content.value;
   }
 
   async #segment(link: Link, query: MessageOf<"find-segment">): Promise<Result<Reply, Refusal>> {

@@ -316,10 +316,12 @@ export class Swarms {
     const known = this.#opening.get(digest);
     if (known !== undefined) return known;
     this.#freeDescriptors();
-    if (this.#opening.size >= swarmsMax && !this.#closeUnwanted()) {
+    const closeFile = (): boolean =>
+      this.#closeOldest((swarm) => isFileId(swarm.membership.held.digest) && this.#isIdle(swarm));
+    if (this.#opening.size >= swarmsMax && !this.#closeUnwanted() && !closeFile()) {
       return Promise.reject(new IoError("busy", `too many swarms: the limit is ${swarmsMax}`));
     }
-    if (isFileId(digest) && this.#fileSwarms >= fileSwarmsMax && !this.#closeUnwanted(isFileId)) {
+    if (isFileId(digest) && this.#fileSwarms >= fileSwarmsMax && !closeFile()) {
       return Promise.reject(new IoError("busy", `too many files: the limit is ${fileSwarmsMax}`));
     }
     const opening = this.#enter(digest, bytes, options);
@@ -488,10 +490,13 @@ export class Swarms {
   /** Closes idle swarms while the open ones take too many file descriptors. Their blobs stay cached. */
   #freeDescriptors(): void {
     const { openBlobsMax = Infinity } = this.#deps.pieces;
-    const now = this.#env.clock.monotonic();
-    const isIdle = (swarm: Swarm): boolean =>
-      !this.#isNeeded(swarm) || (!this.#segments.has(swarm) && isAtRest(swarm, now));
-    while (this.#opening.size > openBlobsMax && this.#closeOldest(isIdle));
+    while (this.#opening.size > openBlobsMax && this.#closeOldest((swarm) => this.#isIdle(swarm)));
+  }
+
+  /** Returns true if no node would notice that the swarm closes, as long as its blob stays cached. */
+  #isIdle(swarm: Swarm): boolean {
+    if (!this.#isNeeded(swarm)) return true;
+    return !this.#segments.has(swarm) && isAtRest(swarm, this.#env.clock.monotonic());
   }
 
   #closeOldest(mayClose: (swarm: Swarm) => boolean): boolean {

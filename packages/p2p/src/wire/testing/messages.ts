@@ -233,6 +233,7 @@ export const sampleMessages: { readonly [Type in MessageType]: MessageOf<Type> }
     headers: [{ name: "authorization", value: "Bearer x" }],
     filteredQueryParams: ["sig"],
     version: "v1",
+    wantsContent: true,
   },
   "find-segment": {
     type: "find-segment",
@@ -261,6 +262,7 @@ export const sampleMessages: { readonly [Type in MessageType]: MessageOf<Type> }
     ranges: true,
     headers: [{ name: "etag", value: '"1"' }],
     ticket: bytes,
+    content: bytes,
   },
   void: { type: "void", channel },
   trace: { type: "trace", request: 7, traceparent: `00-${"1".repeat(32)}-${"2".repeat(16)}-01` },

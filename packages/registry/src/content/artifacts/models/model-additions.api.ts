@@ -6,13 +6,13 @@ import { err, errorMessage, ok, type Result } from "@sampan/env";
 import { Semaphore } from "@sampan/env/async";
 import { decodeText } from "@sampan/env/parse";
 import type { Reader } from "@sampan/kv/txn";
-import type { Descriptor } from "@sampan/oci/model";
+import { type Descriptor, isModelArchive, layerPath } from "@sampan/oci/model";
 import { type ApiReply, failed, reply } from "../../../access/index.ts";
 import { type ModelFormat, modelTextBytesMax } from "../../../base/index.ts";
 import type { ListedManifest } from "../../manifests/manifests.ts";
 import { findInTar } from "../additions/tar.ts";
 import type { ArtifactContent } from "../artifact-content.store.ts";
-import { fileTree, isArchive, type ModelText, pathOf, textLayers } from "./model-layers.core.ts";
+import { fileTree, type ModelText, textLayers } from "./model-layers.core.ts";
 
 export interface ModelReader {
   /** `name` is `readme.md`, `license` or `files`. */
@@ -57,7 +57,7 @@ export function createModelReader(content: ArtifactContent): ModelReader {
     if (layers.length > licensesMax) {
       return err({ ...tooLarge, cause: `it has more than ${licensesMax} layers` });
     }
-    const bytesMax = layers.some(isArchive) ? archiveBytesMax : modelTextBytesMax;
+    const bytesMax = layers.some(isModelArchive) ? archiveBytesMax : modelTextBytesMax;
     if (layers.reduce((sum, { size }) => sum + size, 0) > bytesMax) return err(tooLarge);
     const parts: Uint8Array[] = [];
     for (const layer of layers) {
@@ -65,7 +65,7 @@ export function createModelReader(content: ArtifactContent): ModelReader {
       if (bytes === null) {
         return err({ failure: "not-found", cause: `layer ${layer.digest} is missing or damaged` });
       }
-      const text = isArchive(layer)
+      const text = isModelArchive(layer)
         ? await unpacking.run(1, () => unpack(layer, bytes))
         : ok(bytes);
       if (!text.ok) return text;
@@ -133,7 +133,7 @@ async function unpack(layer: Descriptor, bytes: Uint8Array): Promise<Result<Uint
   if (typeof archive === "string") return invalid(`cannot be decompressed: ${archive}`);
   if (isTooLarge) return err(tooLarge);
   const baseName = (path: string) => path.slice(path.lastIndexOf("/") + 1);
-  const name = baseName(pathOf(layer));
+  const name = baseName(layerPath(layer));
   const file = await findInTar(
     archive,
     (path) => baseName(path).toLowerCase() === name.toLowerCase(),

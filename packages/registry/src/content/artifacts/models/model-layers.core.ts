@@ -1,20 +1,9 @@
 // What the layers of a model hold, judged by their descriptors alone.
 
-import type { Descriptor } from "@sampan/oci/model";
+import { type Descriptor, layerNames, layerPath } from "@sampan/oci/model";
 import type { ApiModelFile, ModelFormat } from "../../../base/index.ts";
 
 export type ModelText = "readme.md" | "license";
-
-const pathAnnotations = [
-  "org.cncf.model.filepath",
-  "org.cnai.model.filepath",
-  "org.opencontainers.image.title",
-];
-
-/** Returns "" for a layer that names no file. */
-export function pathOf({ annotations }: Descriptor): string {
-  return pathAnnotations.map((name) => annotations[name] ?? "").find((path) => path !== "") ?? "";
-}
 
 /** The layers that may hold a text. No layer of weights has one of these types. */
 const documentType =
@@ -32,22 +21,10 @@ export function textLayers(layers: readonly Descriptor[], text: ModelText): Desc
   const licenses = layers.filter(({ mediaType }) => licenseType.test(mediaType));
   if (text === "license" && licenses.length > 0) return licenses;
   const documents = layers.filter(({ mediaType }) => documentType.test(mediaType));
-  const file = documents.find((layer) => textPaths[text].test(pathOf(layer)));
+  const file = documents.find((layer) => textPaths[text].test(layerPath(layer)));
   if (file !== undefined) return [file];
-  return text === "license" ? documents.filter((layer) => namedLicense.test(pathOf(layer))) : [];
+  return text === "license" ? documents.filter((layer) => namedLicense.test(layerPath(layer))) : [];
 }
-
-export function isArchive({ mediaType }: Descriptor): boolean {
-  return /\.tar(?:\+\w+)?$/.test(mediaType);
-}
-
-/** Names for layers without a path, by the end of their media type. Any other end is the name. */
-const defaultNames: ReadonlyMap<string, string> = new Map([
-  ["model", "model.gguf"],
-  ["gguf.v3", "model.gguf"],
-  ["safetensors", "model.safetensors"],
-  ["license", "LICENSE"],
-]);
 
 /** The last name of a deeper path includes the rest of it. */
 const depthMax = 32;
@@ -64,18 +41,9 @@ const emptyDirectory = (): Directory => ({ directories: new Map(), files: new Ma
 /** As in Harbor, a ModelPack layer without a path is left out, and the first of equal paths counts. */
 export function fileTree(format: ModelFormat, layers: readonly Descriptor[]): ApiModelFile[] {
   const root = emptyDirectory();
-  const counts = new Map<string, number>();
-  const nameOf = ({ mediaType }: Descriptor): string => {
-    const end = mediaType.replace(/^[^/]*\/(?:vnd\.(?:docker\.ai|ollama\.image)\.)?/, "");
-    const name = defaultNames.get(end) ?? end;
-    const count = (counts.get(name) ?? 0) + 1;
-    counts.set(name, count);
-    return count === 1 ? name : `${name} (${count})`;
-  };
   const tree = { root, directories: 0 };
-  for (const layer of layers) {
-    addPath(tree, pathOf(layer) || (format === "modelpack" ? "" : nameOf(layer)), layer.size);
-  }
+  const names = layerNames(layers, () => format !== "modelpack");
+  for (const [index, layer] of layers.entries()) addPath(tree, names[index] ?? "", layer.size);
   return entriesOf(root);
 }
 

@@ -1,0 +1,16 @@
+// Checks the paths that a server chooses for the files of a download.
+
+import { isFileName } from "@sampan/env/files";
+
+/** Returns true for a relative path with `/` separators that stays inside its directory. */
+export function isSafePath(path: string): boolean {
+  return path.split("/").every(isSafeName);
+}
+
+export function isSafeName(name: string): boolean {
+  return isFileName(name) && !/[\\\p{Cs}]/u.test(name);
+}
+
+export function unsafeName(name: string): string {
+  return `${JSON.stringify(name.slice(0, 200))} is not a safe file name`;
+}
