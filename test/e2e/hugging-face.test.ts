@@ -92,5 +92,5 @@ test("an unsafe path or a wrong checksum leaves no file", async (t) => {
   hub.commit("a/b", "main", files);
   hub.corrupts = true;
   match(await dfget("hf://models/a/b", "-r"), /^1 .*digest mismatch.*3 of 4 files failed/s);
-  deepEqual((await readdir(at("b"), { recursive: true })).sort(), ["empty", "fp16"]);
+  deepEqual((await readdir(at("b"), { recursive: true })).sort(), ["empty"]);
 });

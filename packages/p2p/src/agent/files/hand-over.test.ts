@@ -9,6 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { createNodeEnv } from "@sampan/env/node";
+import { blockListId, computeDigest } from "@sampan/oci/model";
 import { type Download, downloadFile } from "../../dfget/index.ts";
 import { noOrigins } from "../../dfget/origins.ts";
 import { createKeys } from "../../exchange/testing/keys.ts";
@@ -75,7 +76,7 @@ async function setUp(t: TestContext) {
     ok(content.equals(await fs.readFile(output)), `${name} has the wrong content`);
     return { output, origins, found: await fs.stat(output) };
   };
-  return { address, folder, get, hooks, paths, server };
+  return { address, client, folder, get, hooks, paths, server, source, supernode };
 }
 
 test("an output is a file of its own, whose bytes do not pass through the agent", async (t) => {
@@ -231,4 +232,76 @@ test("a clone takes neither the owner nor the times of the cached file", { skip 
   equal(copy.mock.callCount(), 1);
   deepEqual([found.uid, found.gid], [cold.found.uid, cold.found.gid]);
   notEqual(found.mtimeMs, 1000);
+});
+
+const digest = computeDigest(content);
+const blobAt = (name: string, login?: string) => ({
+  ...fileAt(`oci://${name}/blobs/${digest}`),
+  headers: login === undefined ? [] : [["authorization", login] as const],
+});
+
+for (const delivery of ["copy", "link", "stream"] as const) {
+  test(`a ${delivery} of a blob is fetched once, and only for authorized callers`, async (t) => {
+    const { get, paths, source } = await setUp(t);
+    for (const repository of ["first", "second"]) source.putBlob(repository, content);
+    source.close("first", "right");
+    const from = (name: string, login?: string) =>
+      get(name, { file: blobAt(`registry.example/${name}`, login), delivery });
+    await from("first", "right");
+    await from("second");
+    equal(source.sentBytes, bytes);
+    equal(paths.includes(readPath), delivery === "stream");
+    await rejects(from("first", "wrong"), { code: "refused" });
+    await rejects(from("third"), { code: "refused" });
+  });
+}
+
+test("a blob's file is not handed over unverified, or to a registry that only claims it", async (t) => {
+  const { client, source } = await setUp(t);
+  const handOver = (name: string) => {
+    const info = { bytes, version: digest, ranges: true, headers: {} };
+    return client.handOver(blobAt(name), info, { start: 0, hardLink: false, inbox: null }, signal);
+  };
+  source.putBlob("real", content);
+  source.putFalseBlob("false", digest, Buffer.alloc(bytes));
+  const { promise: reported, resolve: proceed } = Promise.withResolvers<void>();
+  const { read } = source;
+  source.read = async (...request) => {
+    const opened = await read(...request);
+    ok(opened.ok);
+    const value = (async function* () {
+      let sent = 0;
+      for await (const chunk of opened.value) {
+        if (sent > bytes * 0.9) await reported;
+        sent += chunk.length;
+        yield chunk;
+      }
+    })();
+    return { ok: true, value };
+  };
+  const events = await handOver("registry.example/real");
+  ok(events.ok);
+  const ends: number[] = [];
+  for await (const { cached } of events.value) {
+    proceed();
+    if (cached === undefined) continue;
+    ends.push(cached.end);
+    break;
+  }
+  deepEqual(ends, [bytes]);
+  await rejects(handOver("other.example/false"), /did not prove that it has/);
+});
+
+test("the manifest of a blocked artifact is refused", async (t) => {
+  const { client, source, supernode } = await setUp(t);
+  const manifest = Buffer.from('{"schemaVersion":2}');
+  const blocked = source.putManifest("app", "v1", manifest);
+  const describe = () => client.describe(fileAt("oci://registry.example/app/manifests/v1"), signal);
+  const before = await describe();
+  deepEqual(before.ok && before.value.content?.bytes, manifest);
+  const entries = [{ digest: blocked, prefixes: [], manifests: [], blobs: [] }];
+  const list = { id: blockListId("main"), version: 1, registry: "registry.example", entries };
+  ok(supernode.supernode.blocks.publish(list).ok);
+  const after = await describe();
+  equal(after.ok || after.error.status, 451);
 });

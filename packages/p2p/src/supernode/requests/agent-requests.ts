@@ -51,6 +51,7 @@ import type { LostAgents } from "../status/lost-agents.ts";
 import type { Swarms, SwarmsDeps } from "../swarms/swarms.ts";
 import { type AllowedBlob, Blobs } from "./blobs.ts";
 import { Manifests } from "./manifests.ts";
+import { PacedReplies } from "./paced-replies.ts";
 import { PullBursts } from "./pull-bursts.ts";
 import { PullQueue } from "./pull-queue.ts";
 import { SharedContents } from "./shared-contents.ts";
@@ -130,6 +131,7 @@ export class AgentRequests {
   readonly #manifests: Manifests;
   readonly #small: SharedContents;
   readonly #smallFiles: SmallFiles | undefined;
+  readonly #replies: PacedReplies;
   readonly #open = new Map<NodeId, number>();
   /** The last `trace` message on each link. */
   readonly #traces = new WeakMap<Link, MessageOf<"trace">>();
@@ -157,6 +159,7 @@ export class AgentRequests {
     this.#deltas = loadCodec
       ? new DeltaRequests(env, { ...deps, loadCodec, blobs: this.#blobs }, signal)
       : null;
+    this.#replies = new PacedReplies(env.clock);
     this.#queue = new PullQueue(env.clock);
     this.#bursts = new PullBursts(env, { ...deps, blobs: this.#blobs });
     const manifest: Source["manifest"] = (wanted, until) => {
@@ -234,8 +237,8 @@ export class AgentRequests {
           : await inSpan(this.#startSpan(link, query), () => this.#replyTo(link, query));
       if (!reply.ok) this.#refuse(link, query, reply.error);
       else {
+        await this.#fromSource(query, this.#replies.send(link, reply.value, this.#signal));
         this.#answered.add(1, { about: query.type, answer: "yes" });
-        link.send(reply.value);
       }
     } catch (error) {
       const code = errorCode(error);

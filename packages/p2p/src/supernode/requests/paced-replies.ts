@@ -1,0 +1,40 @@
+// Delays responses while their link has much to send. Many small files or blobs at once would otherwise
+// fill its send queue, which closes the link.
+
+import { type Clock, IoError } from "@sampan/env";
+import { Semaphore } from "@sampan/env/async";
+import { controlBytesMax } from "../../wire/framed-link.ts";
+import type { Link } from "../../wire/link.ts";
+
+/** Leaves room for the largest response, and for other messages. */
+const queuedBytesMax = controlBytesMax / 2;
+const pollMs = 10;
+const waitMsMax = 60_000;
+
+type PacedLink = Pick<Link, "queuedBytes" | "send">;
+
+export class PacedReplies {
+  readonly #clock: Clock;
+  /** Only the first waiting response of a link polls. */
+  readonly #waiting = new WeakMap<PacedLink, Semaphore>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Throws IoError `stalled` if the link has no room in time. */
+  async send(link: PacedLink, reply: Parameters<Link["send"]>[0], signal: AbortSignal) {
+    if (link.queuedBytes <= queuedBytesMax) return link.send(reply);
+    const deadline = this.#clock.monotonic() + waitMsMax;
+    const waiting = this.#waiting.getOrInsertComputed(link, () => new Semaphore(1));
+    await waiting.run(1, async () => {
+      while (link.queuedBytes > queuedBytesMax) {
+        if (this.#clock.monotonic() >= deadline) {
+          throw new IoError("stalled", "the link to the agent is too slow for the response");
+        }
+        await this.#clock.sleep(pollMs, signal);
+      }
+      link.send(reply);
+    });
+  }
+}
