@@ -2,7 +2,7 @@
 
 import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
 import { once } from "node:events";
-import { mkdtemp, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
+import { mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
@@ -110,6 +110,10 @@ test("the files and directories of ORAS are saved once, and other content is not
   deepEqual(await tree("data"), files);
   deepEqual((await readdir(join(directory, "data"))).sort(), ["a.txt", "d", "sub"]);
   equal((await stat(join(directory, "data/d/run"))).mode & 0o100, 0o100);
+  await mkdir(join(directory, "plain"));
+  const modeOf = async (name: string) => (await stat(join(directory, name))).mode;
+  for (const name of ["data", "data/sub", "data/d"])
+    equal(await modeOf(name), await modeOf("plain"));
 
   registry.blobReads = 0;
   doesNotMatch(await dfget(":latest"), /^[^0]|saved/);

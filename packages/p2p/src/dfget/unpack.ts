@@ -3,7 +3,7 @@
 
 import { createReadStream } from "node:fs";
 import { mkdir } from "node:fs/promises";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { errorCode, errorMessage, IoError } from "@sampan/env";
 import {
   ByteReader,
@@ -86,6 +86,7 @@ async function save(
   }
   try {
     await checkOutput(output, overwrite);
+    await mkdir(dirname(output), { recursive: true });
     await writer.write({
       output,
       overwrite,

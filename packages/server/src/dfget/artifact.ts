@@ -1,7 +1,7 @@
 // `dfget oci://`: saves the files of an artifact. Other downloads do not load this.
 
-import { rm, rmdir } from "node:fs/promises";
-import { join } from "node:path";
+import { mkdir, rm, rmdir } from "node:fs/promises";
+import { dirname, join } from "node:path";
 import { errorMessage, IoError } from "@sampan/env";
 import { digestAlgorithm } from "@sampan/oci/model";
 import type { Remote } from "@sampan/oci/remote";
@@ -78,9 +78,18 @@ export async function saveArtifact(
     const use = (archive: string) => saveEntries(run, { archive, name, directory, count });
     return { ...listed, path: join(archivesName, value), use };
   };
-  await saveTree(run, files.map(treeFileOf), directory).finally(() =>
-    rmdir(archives).catch(() => {}),
-  );
+  // A model's server often runs as another user, and the directories of a download would be private.
+  const parents = plain.map(({ path }) => dirname(join(options.output, path)));
+  for (const parent of new Set([options.output, ...parents])) {
+    // The download of each file reports the error.
+    await mkdir(parent, { recursive: true }).catch(() => {});
+  }
+  try {
+    await saveTree(run, files.map(treeFileOf), directory);
+  } finally {
+    await deps.writer.close();
+    await rmdir(archives).catch(() => {});
+  }
 }
 
 interface Archive {
