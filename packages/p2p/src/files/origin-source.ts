@@ -1,7 +1,7 @@
 // The origin of a file as a source. It validates each request and picks the protocol.
 
 import type { Env, Result } from "@sampan/env";
-import { createContextFor, type HttpClientOptions } from "@sampan/oci/remote";
+import { createContextFor, createHttpClient, type HttpClientOptions } from "@sampan/oci/remote";
 import { isForbiddenAddress } from "../source/forbidden-addresses.ts";
 import { withPatience } from "../source/patience.ts";
 import type { Refusal } from "../source/source.ts";
@@ -11,6 +11,7 @@ import type { DirectoryEntry, FileRequest, FileSource } from "./file-source.ts";
 import type { FtpSource } from "./ftp-source.ts";
 import { createGetFile, type GetFile } from "./http-requests.ts";
 import { HttpSource, keptMax } from "./http-source.ts";
+import { routeSmallFiles } from "./small-file-routing.ts";
 
 export interface OriginSourceOptions {
   /** Allowed hosts, as `host` or `host:port`, also for redirects. Null allows all. */
@@ -63,7 +64,11 @@ export function createOriginSource(env: Env, options: OriginSourceOptions): Orig
   };
   // The request that finds out the size of a file also downloads it.
   const threads = { threadsMax: options.threadsMax ?? 0, isUnsizedLarge: true };
-  const http = createThreadedClient(env, httpOptions, threads);
+  const threaded = createThreadedClient(env, httpOptions, threads);
+  const http =
+    threads.threadsMax === 0
+      ? threaded
+      : routeSmallFiles(threaded, createHttpClient(env, httpOptions));
   const get = createGetFile(
     env,
     options.isPatient === true ? withPatience(env.clock, http) : http,
