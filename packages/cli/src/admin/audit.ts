@@ -85,7 +85,7 @@ const columns: Readonly<Record<string, (event: Partial<ApiEvent>) => unknown>> =
   OPERATION: ({ operation }) => operation,
   KIND: ({ resource_type }) => resource_type,
   RESULT: ({ operation_result }) => (operation_result === false ? "failed" : "done"),
-  RESOURCE: ({ resource }) => resource,
+  RESOURCE: ({ resource, details }) => (details ? `${resource} (${details})` : resource),
 };
 
 const detailedColumns: typeof columns = {

@@ -20,6 +20,7 @@ import { EmptyState } from "../../components/states.tsx";
 import { FilterBox } from "../../components/toolbar.tsx";
 import { useFormats } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
+import { detailsText } from "./audit-details.ts";
 import { auditFilter, auditPath, searchAuditLog } from "./audit-search.ts";
 import { operationName, resourceTypeName } from "./audit-terms.ts";
 import { AuditHeader } from "./headers.tsx";
@@ -226,16 +227,19 @@ const operationColors: Readonly<Record<string, string>> = {
   delete: "red",
   warn: "yellow",
   exceed: "orange",
+  fail: "red",
 };
 
 function Operation({ entry }: { entry: ApiEvent }): ReactNode {
   const common = useCommonText();
   return (
-    <Group gap={6} wrap="nowrap">
+    <Group gap={6}>
       <Badge color={operationColors[entry.operation] ?? "gray"}>
         {operationName(entry.operation)}
       </Badge>
-      {entry.operation_result === false && <Badge color="red">{common("failed")}</Badge>}
+      {entry.operation_result === false && entry.operation !== "fail" && (
+        <Badge color="red">{common("failed")}</Badge>
+      )}
     </Group>
   );
 }
@@ -250,11 +254,15 @@ function EntryTime({ entry }: { entry: ApiEvent }): ReactNode {
 
 /** On a phone, this cell also holds the columns that are hidden. */
 function Resource({ entry }: { entry: ApiEvent }): ReactNode {
-  // The description of a failed sign-in has its source and reason.
-  const text = (entry.operation_result === false && entry.operation_description) || entry.resource;
+  const { resource, details } = entry;
   return (
     <div className="wrap-anywhere">
-      <span title={text}>{text.replace(/(sha256:[0-9a-f]{12})[0-9a-f]{52}/g, "$1…")}</span>
+      <span title={resource}>{withShortDigests(resource)}</span>
+      {details && (
+        <Text size="xs" title={details}>
+          {withShortDigests(detailsText(details))}
+        </Text>
+      )}
       <Text size="xs" c="dimmed" hiddenFrom="sm">
         {resourceTypeName(entry.resource_type)} · {entry.username} · <EntryTime entry={entry} />{" "}
         {clientOf(entry)}
@@ -262,6 +270,10 @@ function Resource({ entry }: { entry: ApiEvent }): ReactNode {
       <Changes entry={entry} />
     </div>
   );
+}
+
+function withShortDigests(text: string): string {
+  return text.replace(/(sha256:[0-9a-f]{12})[0-9a-f]{52}/g, "$1…");
 }
 
 function clientOf({ client_address, credential }: ApiEvent): string {

@@ -22,6 +22,11 @@ const englishOperations: Record<AuditOperation, string> = {
   logout: "Sign out",
   enable: "Enable",
   disable: "Disable",
+  stop: "Stop",
+  pause: "Pause",
+  resume: "Resume",
+  redeliver: "Redeliver",
+  skip: "Skip",
   warn: "Warning",
   exceed: "Exceeded",
 };
@@ -80,6 +85,11 @@ const operationText = defineMessages("audit-operations", englishOperations, {
   logout: "退出登录",
   enable: "启用",
   disable: "禁用",
+  stop: "停止",
+  pause: "暂停",
+  resume: "继续",
+  redeliver: "重新投递",
+  skip: "跳过",
   warn: "警告",
   exceed: "超出配额",
 }).text;

@@ -4,7 +4,7 @@
 import type { Finding } from "@sampan/env/health";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import type { ProjectIdentity, ProjectName } from "../core/project-name.ts";
-import type { AuditResourceType } from "../schema/event.ts";
+import type { AuditOperation, AuditResourceType } from "../schema/event.ts";
 import type { ApiRetentionRule } from "../schema/retention.ts";
 
 export type EventBody =
@@ -111,19 +111,14 @@ export type EventBody =
   | {
       readonly type: "managed";
       readonly resource: ManagedResource;
-      readonly operation:
-        | "create"
-        | "update"
-        | "delete"
-        | "disable"
-        | "enable"
-        | "purge"
-        | "warn"
-        | "fail";
+      readonly operation: Exclude<
+        AuditOperation,
+        "pull" | "scan" | "replicate" | "retention" | "login" | "logout" | "exceed"
+      >;
       /** The resource's name; for a member, the user name. */
       readonly name: string;
       /** What changed, for the audit log. */
-      readonly details?: string;
+      readonly details?: string | undefined;
       /** The label that was changed, added or removed. Events of release 0.5.0 lack it. */
       readonly labelId?: number;
       /** The purged artifact can be made or fetched again. */

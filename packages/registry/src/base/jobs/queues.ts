@@ -22,7 +22,8 @@ export function setPaused(
 ): Promise<Result<null, CommitFailure>> {
   return runTransaction<null, never>(store, async (transaction) => {
     if ((await isPaused(transaction, kind)) === paused) return ok(null);
-    emitJobEvent(transaction, by, { resource: "job", operation: "update", name: kind });
+    const operation = paused ? "pause" : "resume";
+    emitJobEvent(transaction, by, { resource: "job", operation, name: kind });
     if (paused) pausedQueues.put(transaction, kind, true);
     else pausedQueues.delete(transaction, kind);
     return ok(null);

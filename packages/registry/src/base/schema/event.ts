@@ -58,6 +58,11 @@ export const auditOperations = [
   "logout",
   "enable",
   "disable",
+  "stop",
+  "pause",
+  "resume",
+  "redeliver",
+  "skip",
   "warn",
   "exceed",
   "fail",
@@ -92,6 +97,8 @@ export const eventSchema = {
     operation_description: { type: "string" },
     operation_result: { type: "boolean" },
     op_time: time,
+    /** A Sampan extension: what the description has in parentheses, such as `new secret`. */
+    details: { type: "string" },
     /** The last three are Sampan extensions, and depend on the reader's permissions. */
     client_address: { type: "string" },
     credential: { type: "string" },

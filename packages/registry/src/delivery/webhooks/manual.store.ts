@@ -44,7 +44,7 @@ export function redeliver(
     if (id === null) return refuse("too many deliveries are waiting for the target");
     queued = id;
     await retryNow(transaction, { policy, targetId: target.id });
-    audit(transaction, policy, "update", by);
+    audit(transaction, policy, "redeliver", { ...by, details: `delivery ${ref.id}` });
     return ok(id);
   });
 }
@@ -62,7 +62,7 @@ export function stopDelivery(store: Store, ref: DeliveryRef, by: Actor): Promise
     const stopped = { ...delivery, status: "Stopped", message, updatedMs: by.nowMs } as const;
     putDelivery(transaction, policy, stopped);
     await retryNow(transaction, { policy, targetId: delivery.targetId });
-    audit(transaction, policy, "update", by);
+    audit(transaction, policy, "skip", { ...by, details: `delivery ${ref.id}` });
     return ok(null);
   });
 }

@@ -259,9 +259,9 @@ async function remove(
 export function audit(
   transaction: Transaction,
   { name, project }: Policy,
-  operation: "create" | "update" | "delete",
-  { actor, nowMs }: Actor,
+  operation: "create" | "update" | "delete" | "redeliver" | "skip",
+  { actor, nowMs, details }: Actor & { readonly details?: string },
 ): void {
   const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
-  outbox.add({ type: "managed", resource: "webhook-policy", operation, name, project });
+  outbox.add({ type: "managed", resource: "webhook-policy", operation, name, details, project });
 }

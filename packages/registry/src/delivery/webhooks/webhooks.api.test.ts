@@ -115,6 +115,8 @@ test("a push is sent in Harbor's three formats, with secrets that are never show
 
   await call(`POST ${first}/executions/1/redeliver`, 201);
   equal((await until(() => received[3])).body, toPlain.body);
+  const logged = await until(async () => (await get("/auditlog-exts?q=operation=redeliver"))[0]);
+  deepEqual([logged.resource_type, logged.details], ["webhook-policy", "delivery 1"]);
   await call(`PUT ${first}`, 200, policy([{ address: `${url}/elsewhere` }]));
   const [{ has_auth_header, has_secret }] = (await get(first)).targets;
   deepEqual([has_auth_header, has_secret], [false, false]);
@@ -141,6 +143,8 @@ test("two registries send a backlog in order, after a purge of the log and a new
   ok((await purgeEventsBefore(site.env, site.store, purge, t.signal)).purged > tags.length);
   await call(`POST ${first}/executions/3/redeliver`, 412);
   await call(`POST ${first}/executions/3/stop`, 200);
+  const skipped = await until(async () => (await get("/auditlog-exts?q=operation=skip"))[0]);
+  equal(skipped.details, "delivery 3");
   await call(`PUT ${first}`, 200, policy([{ address: fixed.url }, { address: live.url }]));
   await untilBacklog(0);
   deepEqual(tagsAt(fixed), tags.toSpliced(1, 1));

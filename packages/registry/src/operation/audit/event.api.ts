@@ -11,16 +11,24 @@ import {
 /** Returns the fields that every reader sees, and that searches match. */
 export function apiEvent(event: LogEvent): Omit<ApiEvent, "changes"> {
   const { resource, resourceType, operation } = auditTermsOf(event);
+  const details = detailsOf(event);
   return {
     id: event.seq,
     username: event.actor,
     resource,
     resource_type: resourceType,
     operation,
-    operation_description: `${operation} ${resourceType}: ${resource}${detailsOf(event)}`,
-    operation_result: event.type !== "user.login-failed" && operation !== "fail",
+    operation_description: `${operation} ${resourceType}: ${resource}${details && ` (${details})`}`,
+    operation_result: hasSucceeded(event),
     op_time: isoTime(event.occurredMs),
+    ...(details && { details }),
   };
+}
+
+function hasSucceeded(event: LogEvent): boolean {
+  if ("status" in event) return event.status === "Success";
+  if (event.type === "managed") return event.operation !== "fail";
+  return event.type !== "user.login-failed" && event.type !== "quota.exceeded";
 }
 
 export function valuesOf({ changes = [] }: LogEvent): Pick<ApiEvent, "changes"> {
@@ -48,13 +56,30 @@ const reasonTexts: Readonly<Record<LoginFailureReason, string>> = {
   unlisted: "too many failures to list separately",
 };
 
+const endings = { Success: "", Stopped: "stopped", Error: "failed" } as const;
+
 function detailsOf(event: LogEvent): string {
-  if (event.type === "artifact.pushed" && event.restored) return " (restored)";
-  if (event.type === "managed" && event.details) return ` (${event.details})`;
-  if (event.type === "managed" && event.expiry)
-    return ` (expires at ${isoTime(event.expiry.expiresS * 1_000)})`;
-  if (event.type !== "user.login-failed") return "";
-  const attempts = `${event.attempts} failed attempt${event.attempts === 1 ? "" : "s"}`;
-  const source = event.client === "" ? "" : ` from ${event.client}`;
-  return ` (${attempts}${source}: ${reasonTexts[event.reason]})`;
+  switch (event.type) {
+    case "artifact.pushed":
+      return event.restored ? "restored" : "";
+    case "artifact.deleted":
+      return event.isPermanent ? "permanently" : "";
+    case "user.password-changed":
+      return "password changed";
+    case "scan.finished":
+      return endings[event.status];
+    case "replication.finished":
+    case "retention.finished":
+      return `${endings[event.status] || "succeeded"} in execution ${event.executionId}`;
+    case "managed":
+      if (event.expiry) return `expires at ${isoTime(event.expiry.expiresS * 1_000)}`;
+      return event.details ?? "";
+    case "user.login-failed": {
+      const attempts = `${event.attempts} failed attempt${event.attempts === 1 ? "" : "s"}`;
+      const source = event.client === "" ? "" : ` from ${event.client}`;
+      return `${attempts}${source}: ${reasonTexts[event.reason]}`;
+    }
+    default:
+      return "";
+  }
 }

@@ -14,7 +14,7 @@ export function isRoutine(event: OutboxEvent): boolean {
     case "retention.finished":
       return true;
     case "managed":
-      return (event.finding ?? event.expiry ?? event.failure) !== undefined;
+      return event.operation === "fail" || (event.finding ?? event.expiry) !== undefined;
     default:
       return false;
   }

@@ -166,19 +166,20 @@ function start(
       }
       const fields = { policyId, trigger, operator: actor, startMs: nowMs };
       const execution = await addExecution(transaction, fields);
-      if (policy.singleActiveReplication && open.length > 0) {
-        const cause = { status: "Failed", text: skippedText } as const;
-        await endExecution(transaction, execution.id, { nowMs, cause });
-      }
       signalWork(transaction, policyId);
       if (trigger === "manual") {
         const event = {
           resource: "replication",
           operation: "create",
           name,
+          details: `execution ${execution.id}`,
           project: null,
         } as const;
         createOutbox(transaction, { actor, occurredMs: nowMs }).add({ type: "managed", ...event });
+      }
+      if (policy.singleActiveReplication && open.length > 0) {
+        const cause = { status: "Failed", text: skippedText } as const;
+        await endExecution(transaction, execution.id, { nowMs, cause });
       }
       return ok((await findExecution(transaction, execution.id)) ?? execution);
     },
@@ -195,9 +196,9 @@ function stop(store: Store, id: number, { actor, nowMs }: Actor): Outcome<null> 
     if (hasEnded(execution.status) || execution.isStopping) return ok(null);
     putExecution(transaction, { ...execution, isStopping: true });
     signalWork(transaction, policy.id);
-    const event = { resource: "replication", operation: "update", name: policy.name } as const;
+    const event = { resource: "replication", operation: "stop", name: policy.name } as const;
     const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
-    outbox.add({ type: "managed", ...event, project: null });
+    outbox.add({ type: "managed", ...event, details: `execution ${id}`, project: null });
     return ok(null);
   });
 }

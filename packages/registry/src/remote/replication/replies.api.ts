@@ -167,7 +167,9 @@ function stateOf(status: PolicyStatus): ApiReplicationStatus["state"] {
   if (!policy.enabled) return "disabled";
   if (status.stopped !== null) return "failing";
   if (status.isPaused || status.held !== null) return "paused";
-  if (status.error !== "") return "waiting_for_registry";
+  // Without events, only an execution in progress tries the registry again.
+  const isTrying = hasEvents(policy) || last?.status === "InProgress";
+  if (status.error !== "" && isTrying) return "waiting_for_registry";
   if (status.failing > 0) return "failing";
   if (status.pending > 0 || status.isComparing || last?.status === "InProgress") return "copying";
   if (!hasEvents(policy)) return last === null ? "never_run" : outcomes[last.status];

@@ -16,7 +16,7 @@ const retentionCounts = [
 const ownFields: Readonly<Record<string, readonly string[]>> = {
   Artifact: ["lazy_pull", "model", "running"],
   DangerousArtifact: ["running"],
-  VulnerabilityItem: ["running"],
+  VulnerabilityItem: ["running", "scanned_in"],
   ConfigurationsResponse: [
     "trash_retention",
     "trash_min_age",
@@ -79,11 +79,12 @@ const ownFields: Readonly<Record<string, readonly string[]>> = {
   AuditLog: [
     "operation_description",
     "operation_result",
+    "details",
     "client_address",
     "credential",
     "changes",
   ],
-  AuditLogExt: ["client_address", "credential", "changes"],
+  AuditLogExt: ["details", "client_address", "credential", "changes"],
 };
 
 /** `name` is the definition's name, if the schema is a definition. */

@@ -20,7 +20,7 @@ import { policyPart, withPart } from "../keys.store.ts";
 import { replicationPolicies } from "../policies/policies.store.ts";
 import type { ReplicationExecution, ReplicationTask } from "./execution.core.ts";
 import { countEnded, hasEnded } from "./execution.core.ts";
-import { emitTaskFinished } from "./finished-event.store.ts";
+import { emitExecutionFailed, emitTaskFinished } from "./finished-event.store.ts";
 
 export const executionSequence = "replication-execution-id";
 /** The history is swept long before it reaches this limit. */
@@ -180,12 +180,15 @@ export async function endExecution(
   const { failed, stopped, total } = execution;
   const ofTasks = failed > 0 ? "Failed" : stopped > 0 ? "Stopped" : "Succeed";
   const text = total === 0 ? "no resources need to be replicated" : execution.statusText;
+  const status = cause?.status ?? ofTasks;
   putExecution(transaction, {
     ...execution,
-    status: cause?.status ?? ofTasks,
+    status,
     statusText: cause?.text ?? text,
     endMs: nowMs,
   });
+  if (status === "Failed" && execution.trigger !== "event_based")
+    await emitExecutionFailed(transaction, execution, nowMs);
   openExecutions.delete(transaction, { policy: execution.policyId, execution: id });
 }
 

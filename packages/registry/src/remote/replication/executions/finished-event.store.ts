@@ -1,4 +1,4 @@
-// The event that ends a replication task.
+// The events that end a replication task, and a failed manual or scheduled execution.
 
 import type { Transaction } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
@@ -31,5 +31,23 @@ export async function emitTaskFinished(
     resourceType: task.resourceType,
     items: task.items,
     references: task.references,
+  });
+}
+
+/** An execution may fail before it has a task, and the audit log would then show only its start. */
+export async function emitExecutionFailed(
+  transaction: Transaction,
+  { id, policyId, operator }: ReplicationExecution,
+  nowMs: number,
+): Promise<void> {
+  const policy = await findPolicy(transaction, policyId);
+  if (policy === null) return;
+  createOutbox(transaction, { actor: operator || "system", occurredMs: nowMs }).add({
+    type: "managed",
+    resource: "replication",
+    operation: "fail",
+    name: policy.name,
+    details: `execution ${id}`,
+    project: null,
   });
 }

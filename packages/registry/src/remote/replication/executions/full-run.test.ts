@@ -5,6 +5,7 @@ import { randomBytes } from "node:crypto";
 import { test } from "node:test";
 import { buildModel, testModelFormats } from "@sampan/oci/testing";
 import type { ProjectName } from "../../../base/core/project-name.ts";
+import { readEvents } from "../../../base/events/log.ts";
 import { jobSchedules } from "../../../base/jobs/records.store.ts";
 import { beginScheduled } from "../../../base/jobs/schedules.ts";
 import { featurePrefix, under } from "../../../base/meta/keys.ts";
@@ -12,11 +13,33 @@ import { encodeJson } from "../../../base/meta/record-bytes.ts";
 import { withSnapshot } from "../../../base/meta/snapshot.ts";
 import { findProject } from "../../../base/settings/projects/projects.store.ts";
 import { changeConfiguration } from "../../../base/settings/system/configuration.store.ts";
+import { apiEvent } from "../../../operation/audit/event.api.ts";
 import { findPolicy, replicationPolicies } from "../policies/policies.store.ts";
-import { by, ended, openPeer, openSite, runPolicy, startPolicy, until } from "../testing/sites.ts";
+import {
+  by,
+  ended,
+  openPeer,
+  openSite,
+  runPolicy,
+  type Site,
+  startPolicy,
+  until,
+} from "../testing/sites.ts";
 import { executionsRetained } from "./history.ts";
 
 const trigger = { type: "manual" } as const;
+
+/** Waits for `count` entries about executions. */
+function auditedResults({ store }: Site, count: number): Promise<string[]> {
+  return until(async () => {
+    const { events } = await withSnapshot(store, (at) => readEvents(at, { after: 0, limit: 100 }));
+    const entries = events.map(apiEvent).filter(({ details }) => details?.includes("execution"));
+    const lines = entries.map(
+      (each) => `${each.operation} ${each.operation_result} ${each.details}`,
+    );
+    return lines.length >= count ? lines.sort() : null;
+  });
+}
 
 test("the filter model selects every format, and image selects what it always did", async (t) => {
   const [a, b] = await Promise.all([openSite(t), openPeer(t)]);
@@ -147,6 +170,21 @@ test("a run fails the task whose source sends wrong bytes, and goes on with the 
   assert.match(execution.statusText, /^library\/bad:v1: /);
   assert.equal(await a.digestOf("library/bad", "v1"), null);
   assert.equal(await a.digestOf("library/good", "v1"), good.digest);
+  assert.deepEqual(await auditedResults(a, 4), [
+    `create true execution ${execution.id}`,
+    `fail false execution ${execution.id}`,
+    `replicate false failed in execution ${execution.id}`,
+    `replicate true succeeded in execution ${execution.id}`,
+  ]);
+});
+
+test("a run that fails before it has a task is a failure in the audit log", async (t) => {
+  const [a, b] = await Promise.all([openSite(t), openPeer(t)]);
+  const { id } = await a.link(b, { trigger, direction: "pull" });
+  b.faults.intercept = (_, response) => Boolean(response.writeHead(403).end());
+  const execution = await runPolicy(a, id);
+  assert.deepEqual([execution.status, execution.total], ["Failed", 0]);
+  assert.ok((await auditedResults(a, 2)).includes(`fail false execution ${execution.id}`));
 });
 
 test("a run fails the task whose source lacks a blob", async (t) => {
