@@ -25,6 +25,7 @@ export { install } from "./operation/startup/installation.store.ts";
 export { createProject } from "./projects/lifecycle/project-creation.store.ts";
 export type { BackupScheduleState } from "./recovery/backup/schedule.store.ts";
 export {
+  awaitAcceptance,
   changeBackupSchedule,
   requestBackup,
   whyBackupsWait,

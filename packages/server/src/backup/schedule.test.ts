@@ -8,7 +8,7 @@ import { openEmbeddedStore } from "@sampan/kv/embedded";
 import { createMemoryEngine } from "@sampan/kv/engine/memory";
 import type { Store } from "@sampan/kv/txn";
 import { parseCron } from "@sampan/registry/jobs";
-import { copyRecord, requestBackup } from "@sampan/registry/meta";
+import { awaitAcceptance, copyRecord, requestBackup } from "@sampan/registry/meta";
 import { createBackupSchedule } from "./schedule.ts";
 
 const minuteMs = 60_000;
@@ -72,7 +72,8 @@ async function setUp() {
     assert.ok(requested.ok);
     return requested.value;
   };
-  return { world, start, started, aborted, until, setCopy, request };
+  const accepted = () => world.drive(awaitAcceptance(world.env.clock, shared, "/backups"));
+  return { world, start, started, aborted, until, setCopy, request, accepted };
 }
 
 test("one of three registries runs each backup, even if it outlasts the lease", async () => {
@@ -255,4 +256,21 @@ test("a requested backup that fails is retried with the usual delay", async () =
   await until(20);
   assert.deepEqual(started, [0, 10, 11]);
   await a.stop();
+});
+
+test("a request is accepted only while a registry has the schedule, and is otherwise withdrawn", async () => {
+  const { start, started, until, request, accepted } = await setUp();
+  const a = start("a", lasting(5));
+  for (const minute of [10, 12]) {
+    await until(minute);
+    await request();
+    assert.deepEqual(await accepted(), { ok: true, value: true });
+  }
+  await until(25);
+  await a.stop();
+  await request();
+  assert.deepEqual(await accepted(), { ok: true, value: false });
+  start("a again", lasting(5));
+  await until(40);
+  assert.deepEqual(started, [0, 10, 15]);
 });

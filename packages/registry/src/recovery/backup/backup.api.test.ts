@@ -14,6 +14,7 @@ import { epochRecord, firstEpoch } from "../../base/meta/epoch.ts";
 import { isStored, repository, value } from "../../base/meta/testing/meta-world.ts";
 import { backupOriginHeader, backupsPath } from "../../base/schema/index.ts";
 import { commitBlob } from "../../content/blobs/blob-links.ts";
+import { changeBackupSchedule } from "./schedule.store.ts";
 
 async function readItems(api: Api, hold: string): Promise<{ origin: string; items: Item[] }> {
   const { port } = api.server.address() as AddressInfo;
@@ -123,3 +124,17 @@ check("after lost commits a backup can be made, but it must prune nothing", asyn
   await setLoss(null);
   assert.equal((await api.call(`PUT ${hold}`)).json.pruning_waits, undefined);
 });
+
+check(
+  "a lone registry without a schedule refuses a backup, even if it had one before",
+  async (api) => {
+    const state = {
+      createdMs: api.env.clock.now(),
+      succeededMs: null,
+      failures: 0,
+      failedMs: null,
+    };
+    value(await changeBackupSchedule(api.store, "/backups", () => ({ ...state, lease: null })));
+    assert.match((await api.call(`POST ${backupsPath}/runs`)).text, /none is scheduled/);
+  },
+);

@@ -1,6 +1,6 @@
 // The state of scheduled backups, which the registries of one store share.
 
-import { ok, type Result } from "@sampan/env";
+import { type Clock, ok, type Result } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import {
   type CommitFailure,
@@ -103,6 +103,43 @@ export async function requestBackup(
     if (row === undefined) return ok(null);
     backupSchedules.put(transaction, row.id, { ...row.value, request });
     return ok(row.id);
+  });
+}
+
+/**
+ * Returns true once a registry with the schedule has acted on its state, which it does within a poll of a
+ * request. It then takes, renews or releases the lease.
+ */
+function hasMoved(before: BackupScheduleState | null, now: BackupScheduleState | null): boolean {
+  return !now?.request || JSON.stringify(now.lease) !== JSON.stringify(before?.lease);
+}
+
+/** More than the time between two polls of a schedule. */
+const acceptanceMsMax = 25_000;
+const acceptancePollMs = 500;
+
+/**
+ * Waits for another registry to take up a request. The state outlives the schedule, so only that shows
+ * that a registry still has it. Otherwise it withdraws the request, and the value is false.
+ */
+export async function awaitAcceptance(
+  clock: Clock,
+  store: Store,
+  destination: string,
+): Promise<Result<boolean, CommitFailure>> {
+  const read = () => withSnapshot(store, (reader) => backupSchedules.get(reader, destination));
+  const endMs = clock.monotonic() + acceptanceMsMax;
+  const before = await read();
+  while (clock.monotonic() < endMs) {
+    await clock.sleep(acceptancePollMs);
+    if (hasMoved(before, await read())) return ok(true);
+  }
+  return await runTransaction<boolean, never>(store, async (transaction, attempt) => {
+    const state = await backupSchedules.get(transaction, destination);
+    if (state === null || (attempt.mayBeDone && !state.request)) return ok(false);
+    if (hasMoved(before, state)) return ok(true);
+    backupSchedules.put(transaction, destination, { ...state, request: null });
+    return ok(false);
   });
 }
 

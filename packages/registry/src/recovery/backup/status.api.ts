@@ -8,11 +8,17 @@ import {
   backupsPath,
   isoTime,
   millisecondsOf,
+  withSnapshot,
 } from "../../base/index.ts";
-import { listHolds } from "../../content/index.ts";
+import { listCounters, listHolds } from "../../content/index.ts";
 import type { BackupDeps } from "./reading.ts";
-import { requestBackup, whyBackupsWait } from "./schedule.store.ts";
+import { awaitAcceptance, requestBackup, whyBackupsWait } from "./schedule.store.ts";
 import { readManualBackups, recordManualBackup } from "./status.store.ts";
+
+function notScheduled() {
+  const remedy = "set --backup-to, or run `sampan backup create DESTINATION`";
+  return failed("precondition", `cannot start a backup: none is scheduled; ${remedy}`);
+}
 
 export const backupStatusRoutes = [
   route({
@@ -46,14 +52,18 @@ export const backupStatusRoutes = [
     async handle({ env, store }, _request, { host }: BackupDeps) {
       const reason = await whyBackupsWait(store);
       if (reason !== null) return failed("precondition", `scheduled backups are ${reason}`);
-      // Another registry of the installation may have the schedule that this one lacks.
       const destination = (await host?.readSchedule?.())?.destination ?? null;
+      // Another registry of the installation may have the schedule that this one lacks.
+      if (destination === null && (await withSnapshot(store, listCounters)).length < 2)
+        return notScheduled();
       const request = { destination, request: env.random.uuid(), nowMs: env.clock.now() };
       const requested = await requestBackup(store, request);
       if (!requested.ok) return commitFailed(requested.error);
-      if (requested.value === null) {
-        const remedy = "set --backup-to, or run `sampan backup create DESTINATION`";
-        return failed("precondition", `cannot start a backup: none is scheduled; ${remedy}`);
+      if (requested.value === null) return notScheduled();
+      if (destination === null) {
+        const accepted = await awaitAcceptance(env.clock, store, requested.value);
+        if (!accepted.ok) return commitFailed(accepted.error);
+        if (!accepted.value) return notScheduled();
       }
       host?.wakeSchedule?.();
       return reply(202, { destination: requested.value });
