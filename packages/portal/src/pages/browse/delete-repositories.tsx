@@ -55,6 +55,7 @@ export function DeleteRepositoriesDialog({
       undoOf={({ name, artifact_count }) =>
         artifact_count > 0 ? (report) => restoreRepository(name, report) : null
       }
+      undoNote={batch.rows.some((row) => row.artifact_count === 0) ? t("emptyNotKept") : undefined}
       success={(count) => t("repositoryDeleted", { count })}
       onDeleted={forget}
       onClose={onClose}

@@ -56,6 +56,8 @@ export const { useText } = defineMessages(
     deleteRepository_one: "Delete repository",
     deleteRepository_other: "Delete {{count}} repositories",
     deleteWarning: "This deletes, with all tags:",
+    emptyNotKept:
+      "An empty repository and its description come back only with an artifact that is still in the bin.",
     withArtifacts_one: "{{name}} and its {{count}} artifact",
     withArtifacts_other: "{{name}} and its {{count}} artifacts",
     repositoryDeleted_one: "Repository deleted",
@@ -128,6 +130,7 @@ export const { useText } = defineMessages(
     pullFirstHint: "首次通过此项目拉取镜像时，镜像将被缓存。",
     deleteRepository: "删除 {{count}} 个镜像仓库",
     deleteWarning: "将删除以下内容及其所有 Tag：",
+    emptyNotKept: "空的镜像仓库及其描述只能随仍在回收站中的制品一起恢复。",
     withArtifacts: "{{name}} 及其 {{count}} 个制品",
     repositoryDeleted: "已删除 {{count}} 个镜像仓库",
     reclaimable: "删除可释放",

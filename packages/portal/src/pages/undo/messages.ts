@@ -150,8 +150,8 @@ export const { useText, text } = defineMessages(
     deletedProjects: "Deleted projects",
     noDeletedProjects: "No deleted projects",
     projectRestoreHint:
-      "A system administrator can restore the project with its members, settings and " +
-      "deleted repositories, but not its robots.",
+      "A system administrator can restore the project with its members, settings, deleted " +
+      "repositories and robots. The robots' secrets then work again.",
     nameTaken: "Another project is now named {{name}}.",
     purgeProjectWarning:
       "The deleted project {{name}} and everything in its recycle bin will be removed.",
@@ -302,7 +302,7 @@ export const { useText, text } = defineMessages(
     deletedProjects: "已删除的项目",
     noDeletedProjects: "没有已删除的项目",
     projectRestoreHint:
-      "系统管理员可恢复项目及其成员、设置和已删除的镜像仓库，但不包括机器人账户。",
+      "系统管理员可恢复项目及其成员、设置、已删除的镜像仓库和机器人账户。机器人账户的密钥随之重新生效。",
     nameTaken: "名称 {{name}} 已被其他项目使用。",
     purgeProjectWarning: "将清除已删除的项目 {{name}} 及其回收站中的所有内容。",
 

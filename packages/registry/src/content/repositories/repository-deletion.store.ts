@@ -26,7 +26,7 @@ import {
   type TagImmutable,
 } from "../immutability/immutable-tags.store.ts";
 import { pullCounts, repositoryCaches } from "../pulls/tables.store.ts";
-import { keepDescription } from "../trash/entries/capture.store.ts";
+import { keepRepository } from "../trash/entries/capture.store.ts";
 import { auditPurge } from "../trash/entries/purge.store.ts";
 import { importedRepositories } from "./imported.store.ts";
 import {
@@ -103,7 +103,11 @@ export async function condemnLive(
   const state = { type: "condemned", atTs: transaction.startTs } as const;
   repositoryRecords.put(transaction, repository, { ...record, state });
   if (what.isPermanent) auditPurge(transaction, what, { resource: "repository", name: repository });
-  else await keepDescription(transaction, repository);
+  else
+    await keepRepository(transaction, repository, {
+      createdMs: record.createdMs,
+      deletedMs: nowMs,
+    });
   const owner = await findProject(transaction, projectOf(repository) as ProjectName);
   if (owner?.registryId === undefined) reserveName(transaction, repository);
   for (const each of [repositoryDescriptions, pullCounts, repositoryCaches, importedRepositories])

@@ -17,6 +17,8 @@ import {
 } from "../../../base/index.ts";
 import type { ManifestOf } from "../../manifests/manifest-records.ts";
 import { manifestLinks } from "../../manifests/manifest-records.ts";
+import { pullCounts } from "../../pulls/tables.store.ts";
+import { importedRepositories } from "../../repositories/imported.store.ts";
 import { repositoryDescriptions } from "../../repositories/repositories.ts";
 import { readTrashPeriod } from "../period/period.store.ts";
 import { idIn, idPrefixAt, type PathOf, pathOf, startingWith } from "./keys.store.ts";
@@ -237,18 +239,22 @@ async function mergeTagEntries(writer: EntryWriter, spareKeys: number): Promise<
   return moved;
 }
 
-/** Call it in the transaction that deletes the repository's description. */
-export async function keepDescription(
+/** Call it in the transaction that deletes the repository's description and pull count. */
+export async function keepRepository(
   transaction: Transaction,
   repository: RepositoryName,
+  times: { readonly createdMs: number; readonly deletedMs: number },
 ): Promise<void> {
   const bin = await findProjectOf(transaction, repository);
   if (!bin?.hasTrash) return;
-  const [value, hasManifests, hasEntries] = await Promise.all([
-    transaction.get(repositoryDescriptions.key(repository)), // tidy: copies bytes
+  const [description, pulls, imported, hasManifests, hasEntries] = await Promise.all([
+    repositoryDescriptions.readable.get(transaction, repository),
+    pullCounts.get(transaction, repository),
+    importedRepositories.readable.get(transaction, repository),
     hasRows(transaction, manifestLinks.range({ repository })),
     hasRows(transaction, entriesByPath.range({ projectId: bin.projectId, path: bin.path })),
   ]);
-  if (value !== null && (hasManifests || hasEntries))
-    transaction.put(deletedDescriptions.key(bin), value); // tidy: copies bytes
+  if (!hasManifests && !hasEntries) return;
+  const values = { text: description?.text ?? "", pullCount: pulls ?? 0, imported };
+  deletedDescriptions.put(transaction, bin, { ...values, ...times });
 }

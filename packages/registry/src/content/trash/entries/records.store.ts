@@ -25,6 +25,7 @@ import {
 import type { SbomRecord } from "../../assessments/sbom-types.core.ts";
 import type { CopyOrigin } from "../../manifests/lazy-copies.ts";
 import type { ManifestRecord } from "../../manifests/manifest-records.ts";
+import type { RepositoryValues } from "../../repositories/imported.store.ts";
 import { deletedMsIn, type EntryOf, idIn, isEntryId, type PathOf } from "./keys.store.ts";
 
 export interface TrashManifest extends ManifestRecord {
@@ -185,11 +186,21 @@ export const entriesByMember = table({
   },
 });
 
-/** The description that a repository had when it was deleted. */
+/** The records of earlier releases have only `text`. */
+export interface DeletedRepository {
+  readonly text: string;
+  readonly deletedMs?: number;
+  readonly createdMs?: number;
+  readonly pullCount?: number;
+  /** What the last import stored. Without it, the next import would add its pulls again. */
+  readonly imported?: RepositoryValues | null;
+}
+
+/** The description and the figures that a repository had when it was last deleted. */
 export const deletedDescriptions = table({
   prefix: ["trash", 10],
   key: fields({ projectId: u32, path: text }),
-  value: json<{ readonly text: string }>(),
+  value: json<DeletedRepository>(),
   name: ({ projectId, path }) =>
     `the description of the deleted repository ${path} of project ${projectId}`,
   repair: "delete",

@@ -4,7 +4,6 @@
 
 import { type Key, type Reader, readKeysMax, type Transaction } from "@sampan/kv/txn";
 import {
-  deletedDescriptions,
   entryTagsOf,
   findEntry,
   findListedManifest,
@@ -13,9 +12,7 @@ import {
   manifestLinks,
   manifestTags,
   pathOf,
-  putDescription,
   type RestoredRecord,
-  repositoryDescriptions,
   restoredArtifacts,
   type TrashEntry,
   type TrashMember,
@@ -25,6 +22,7 @@ import {
 } from "../../../content/index.ts";
 import { contentsOf, restoredMembers } from "./contents.store.ts";
 import { memberWrites, type Write } from "./member-writes.store.ts";
+import { restoreRepositoryValues } from "./repository-values.store.ts";
 import {
   type Restoration,
   type Restored,
@@ -121,7 +119,7 @@ export async function* entryWrites(
     yield* memberWrites(reader, job, { member, tags: [], isLive: false, deletedMs });
   }
   const run: Write["run"] = (transaction, result) => finish(transaction, job, source, result);
-  yield afterCheck({ keys: 15, run }, [manifestLinks.key(job)]);
+  yield afterCheck({ keys: 20, run }, [manifestLinks.key(job)]);
 }
 
 const withdrawnWrite: Write = {
@@ -168,8 +166,8 @@ async function finish(
   await transaction.lock([manifestLinks.key(job)]);
   restoredArtifacts.put(transaction, job, record);
   if (entry === null) return;
-  if (entry.cause.type === "repository-deletion")
-    await undoRepositoryDeletion(transaction, job, entry);
+  if (entry.cause.type === "repository-deletion") await noteUndone(transaction, entry);
+  await restoreRepositoryValues(transaction, job, entry);
   // An entry stays until all its tags are back, so that the rest can still be restored.
   if (result.conflictCount > 0) return;
   for await (const { tag } of job.tags ? entryTagsOf(transaction, entry, entry.digest) : []) {
@@ -185,18 +183,9 @@ async function finish(
   unlistEntry(transaction, entry);
 }
 
-async function undoRepositoryDeletion(
-  transaction: Transaction,
-  { env, repository, actor }: Job,
-  entry: TrashEntry,
-): Promise<void> {
+async function noteUndone(transaction: Transaction, entry: TrashEntry): Promise<void> {
   const { deletedMs } = entry;
   const undone = await undoneDeletions.get(transaction, entry);
-  if (undone !== null && undone.deletedMs >= deletedMs) return;
-  undoneDeletions.put(transaction, entry, { deletedMs });
-  const text = (await deletedDescriptions.get(transaction, entry))?.text ?? "";
-  if (text === "") return;
-  deletedDescriptions.delete(transaction, entry);
-  if (await repositoryDescriptions.has(transaction, repository)) return;
-  putDescription(transaction, { repository, text, actor, nowMs: env.clock.now() });
+  if (undone === null || undone.deletedMs < deletedMs)
+    undoneDeletions.put(transaction, entry, { deletedMs });
 }

@@ -26,6 +26,7 @@ import { changeConfiguration } from "../../../base/settings/system/configuration
 import { findBlob } from "../../../content/blobs/blob-links.ts";
 import { deleteUntagged } from "../../../content/gc/untagged.ts";
 import { deleteTag } from "../../../content/manifests/manifest-removal.ts";
+import { addPulls } from "../../../content/pulls/pulls.store.ts";
 import { setQuota } from "../../../content/quotas/quotas.store.ts";
 import { deleteRepository } from "../../../content/repositories/repository-deletion.store.ts";
 import { removeEntry } from "../../../content/trash/entries/removal.store.ts";
@@ -316,6 +317,33 @@ checkApi(
     assert.equal((await must(`GET ${path}`)).description, "Shop");
   },
 );
+
+for (const isEmptied of [false, true]) {
+  checkApi(
+    `${isEmptied ? "an emptied" : "a"} repository returns with its description, pulls and age`,
+    async ({ env, store, must, undo, mark }) => {
+      const path = "/projects/library/repositories/app";
+      const pull = async (count: number) =>
+        value(
+          await addPulls(store, [{ repository: app, count, pulledMs: new Map(), tags: new Map() }]),
+        );
+      await pushImage(store, app, testImage("one"), ["v1"]);
+      await pull(7);
+      await must(`PUT ${path}`, { description: "Shop" });
+      const { creation_time } = await must(`GET ${path}`);
+      if (isEmptied) await must(`DELETE ${artifacts}/v1`);
+      await mark();
+      await must(`DELETE ${path}`);
+      await pushSigned(store, "new", { tags: ["new"], nowMs: env.clock.now() });
+      await pull(2);
+      if (isEmptied)
+        await must("POST /projects/library/trash/restore", { repository: app, reference: "v1" });
+      else await undo({ repository: app });
+      const expected = { description: "Shop", pull_count: 9, creation_time };
+      assert.partialDeepStrictEqual(await must(`GET ${path}`), expected);
+    },
+  );
+}
 
 checkApi(
   "a project goes back to a time, and forward again",
