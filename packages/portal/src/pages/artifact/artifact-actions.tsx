@@ -36,9 +36,9 @@ import { useText } from "./messages.ts";
 import { AddTagDialog, RemoveTagDialog } from "./tag-dialogs.tsx";
 
 export type OpenAction = { readonly artifact: ApiArtifact } & (
-  | { readonly type: "addTag" | "labels" | "copy" | "block" | "delete" }
+  | { readonly type: "addTag" | "labels" | "block" | "delete" }
   | { readonly type: "removeTag"; readonly tag: string }
-  | { readonly type: "preheat"; readonly tag: string | undefined }
+  | { readonly type: "copy" | "preheat"; readonly tag: string | undefined }
 );
 
 export interface AllowedActions {
@@ -112,7 +112,7 @@ export function ArtifactMenu({ repository, artifact, tag, onOpen }: ArtifactMenu
       {allowed.copy && (
         <Menu.Item
           leftSection={<CopyPlus size={15} />}
-          onClick={() => onOpen({ type: "copy", artifact })}
+          onClick={() => onOpen({ type: "copy", artifact, tag: tag?.name })}
         >
           {t("copyTo")}
         </Menu.Item>
@@ -191,8 +191,15 @@ export function ActionDialog(props: ActionDialogProps): ReactNode {
       );
     case "labels":
       return <LabelsDialog {...shared} batch={batchOf(action.artifact)} />;
-    case "copy":
-      return <CopyDialog {...shared} batch={batchOf(action.artifact)} />;
+    case "copy": {
+      const { artifact, tag: name } = action;
+      return (
+        <CopyDialog
+          {...shared}
+          batch={batchOf(name === undefined ? artifact : { name, artifact })}
+        />
+      );
+    }
     case "preheat": {
       // A preheat by tag gives the roll-out that tag.
       const named =

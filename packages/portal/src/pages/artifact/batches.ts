@@ -16,7 +16,7 @@ export interface BatchDialogProps<Row = ApiArtifact> {
   readonly onClose: () => void;
 }
 
-const isTag = (row: ArtifactRow): row is TagRow => "artifact" in row;
+export const isTag = (row: ArtifactRow): row is TagRow => "artifact" in row;
 
 export const artifactOf = (row: ArtifactRow): ApiArtifact => (isTag(row) ? row.artifact : row);
 

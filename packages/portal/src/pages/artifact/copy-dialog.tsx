@@ -1,4 +1,4 @@
-// Copies artifacts to another repository of this registry.
+// Copies artifacts, or single tags, to another repository of this registry.
 
 import { Autocomplete, Text, TextInput } from "@mantine/core";
 import { useForm } from "@mantine/form";
@@ -13,14 +13,18 @@ import { contains } from "../../components/list-state.ts";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { isRepositoryName, shortDigest } from "./artifact-facts.ts";
 import { nameInProject } from "./artifact-queries.ts";
-import type { BatchDialogProps } from "./batches.ts";
+import { type ArtifactRow, artifactOf, type BatchDialogProps, isTag } from "./batches.ts";
 import { useText } from "./messages.ts";
 
 /** No role, guest and limited guest. The server decides for a custom role. */
 const readingRoles = [0, 3, 5];
 const typingPauseMs = 250;
 
-export function CopyDialog({ repository, batch, onClose }: BatchDialogProps): ReactNode {
+export function CopyDialog({
+  repository,
+  batch,
+  onClose,
+}: BatchDialogProps<ArtifactRow>): ReactNode {
   const t = useText();
   const common = useCommonText();
   const { isAdmin } = useSession();
@@ -47,19 +51,28 @@ export function CopyDialog({ repository, batch, onClose }: BatchDialogProps): Re
       !upstream && !members && (isAdmin || !readingRoles.includes(role ?? 0)),
   );
   const target = targetOf(form.values);
+  const tags = batch.rows.filter(isTag).map(({ name }) => name);
   const submit = async (): Promise<void> => {
     const copied = await batch.run(
-      ({ digest }) =>
+      (row) =>
         send(`POST ${repositoryRoute}/artifacts`, {
           params: repositoryParams(target),
-          query: { from: `${repository}@${digest}` },
+          query: {
+            from: `${repository}@${artifactOf(row).digest}`,
+            tag: isTag(row) ? row.name : undefined,
+          },
         }),
       // Retention in the target depends on the order of the pushes.
-      ({ push_time }) => Date.parse(push_time),
+      (row) => Date.parse(artifactOf(row).push_time),
     );
-    notify(t("copiedTo", { name: target, count: copied.length }), "green");
+    notify(
+      t(tags.length > 0 ? "tagsCopiedTo" : "copiedTo", { name: target, count: copied.length }),
+      "green",
+    );
   };
   const count = batch.rows.length;
+  const [first] = batch.rows;
+  const artifactHint = count > 1 ? "copyManyHint" : "copyHint";
   return (
     <FormDialog
       title={t("copyTo")}
@@ -69,10 +82,11 @@ export function CopyDialog({ repository, batch, onClose }: BatchDialogProps): Re
       onDone={onClose}
       onClose={onClose}
     >
-      <Text size="sm">
-        {t(count > 1 ? "copyManyHint" : "copyHint", {
+      <Text size="sm" className="wrap-anywhere">
+        {t(tags.length > 0 ? "copyTagsHint" : artifactHint, {
           count,
-          digest: shortDigest(batch.rows[0]?.digest ?? ""),
+          digest: first ? shortDigest(artifactOf(first).digest) : "",
+          tags: tags.join(", "),
         })}
       </Text>
       <Autocomplete

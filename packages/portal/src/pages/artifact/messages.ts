@@ -87,7 +87,7 @@ export const { useText } = defineMessages(
       "There are no labels yet. A maintainer can create them on the project's Labels tab.",
     copyTo: "Copy to another repository",
     copyHint:
-      "Copies {{digest}} with its tags and accessories. " +
+      "Copies {{digest}} with all its tags and accessories. " +
       "A tag of the same name in the target repository is moved to the copy.",
     copyRepositoryHint: "It is created if it does not exist.",
     invalidName:
@@ -104,6 +104,14 @@ export const { useText } = defineMessages(
       "A tag of the same name in the target repository is moved to the copy.",
     copiedTo_one: "Copied to {{name}}",
     copiedTo_other: "Copied {{count}} artifacts to {{name}}",
+    copyTagsHint_one:
+      "Copies the tag {{tags}} with its artifact and accessories, and no other tag. " +
+      "If the target repository has that tag, it is moved to the copy.",
+    copyTagsHint_other:
+      "Copies the tags {{tags}} with their artifacts and accessories, and no other tag. " +
+      "A tag of the same name in the target repository is moved to the copy.",
+    tagsCopiedTo_one: "Copied to {{name}}",
+    tagsCopiedTo_other: "Copied {{count}} tags to {{name}}",
     removeTags_one: "Remove tag",
     removeTags_other: "Remove {{count}} tags",
     removeTagsWarning:
@@ -286,7 +294,7 @@ export const { useText } = defineMessages(
     editLabels: "编辑标签",
     noLabelsHint: "暂无标签。维护人员可以在项目的“标签”页中创建。",
     copyTo: "复制到其他镜像仓库",
-    copyHint: "复制 {{digest}} 及其 Tag 和附件。目标镜像仓库中的同名 Tag 将改为指向该副本。",
+    copyHint: "复制 {{digest}} 及其所有 Tag 和附件。目标镜像仓库中的同名 Tag 将改为指向该副本。",
     copyRepositoryHint: "如果不存在，将自动创建。",
     invalidName: "请使用小写字母和数字，可用点、短横线、下划线或斜杠分隔。",
     invalidProject: "项目名称不能包含斜杠。",
@@ -297,6 +305,9 @@ export const { useText } = defineMessages(
     copySelected: "复制到…",
     copyManyHint: "复制 {{count}} 个制品及其所有 Tag 和附件。目标镜像仓库中的同名 Tag 将指向副本。",
     copiedTo: "已将 {{count}} 个制品复制到 {{name}}",
+    copyTagsHint:
+      "复制 Tag {{tags}} 及其制品和附件，不复制其他 Tag。目标镜像仓库中的同名 Tag 将指向副本。",
+    tagsCopiedTo: "已将 {{count}} 个 Tag 复制到 {{name}}",
     removeTags: "移除 {{count}} 个 Tag",
     removeTagsWarning:
       "以下 Tag 将无法再拉取：{{tags}}。制品会保留，但没有其他 Tag 的制品可能被垃圾回收删除。",

@@ -78,7 +78,7 @@ export function useArtifactSelection<Row extends ArtifactRow>(
   const shared = { repository, batch: artifacts, onClose: () => setOpen(null) };
   const dialogs = {
     labels: <LabelsDialog {...shared} />,
-    copy: <CopyDialog {...shared} />,
+    copy: <CopyDialog {...shared} batch={selection} />,
     removeTag: <RemoveTagDialog {...shared} batch={tags} />,
     delete: <DeleteManyDialog {...shared} />,
   };

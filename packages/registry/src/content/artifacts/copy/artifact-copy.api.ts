@@ -31,13 +31,19 @@ export interface ArtifactCopy {
   readonly from: RepositoryName;
   readonly to: RepositoryName;
   readonly digest: Digest;
+  /** The only tag of the artifact to copy. Without it, all are copied. */
+  readonly tag?: string | undefined;
   readonly actor: string;
   /** Wall clock, milliseconds since the epoch. */
   readonly nowMs: number;
 }
 
 export type CopyFailure =
-  { readonly code: "manifest-unknown" } | ManifestPushFailure | BlobMountFailure | CommitFailure;
+  | { readonly code: "manifest-unknown" }
+  | { readonly code: "tag-moved"; readonly tag: string }
+  | ManifestPushFailure
+  | BlobMountFailure
+  | CommitFailure;
 
 export interface CopyDeps {
   readonly store: Store;
@@ -58,6 +64,8 @@ export async function copyArtifact(
     if (!emptied.ok) return emptied;
   }
   const plan = await planCopy(deps.store, copy);
+  if (copy.tag !== undefined && !plan.get(copy.digest)?.some((tag) => tag === copy.tag))
+    return err({ code: "tag-moved", tag: copy.tag });
   const done = await copyRest(deps, copy, { plan, copied: new Set() });
   if (!done.ok || plan.size === 1) return done;
   // Retention may have deleted the target's artifact meanwhile, together with what was copied before it.
@@ -85,7 +93,10 @@ async function copyRest(
 /** The manifests to copy, each with the tags that it gets in the target. */
 type CopyPlan = ReadonlyMap<Digest, readonly Tag[]>;
 
-async function planCopy(store: Store, { from, digest: root }: ArtifactCopy): Promise<CopyPlan> {
+async function planCopy(
+  store: Store,
+  { from, digest: root, tag: only }: ArtifactCopy,
+): Promise<CopyPlan> {
   const read = snapshotPerRead(store);
   const plan = new Map<Digest, Tag[]>();
   const add = (digest: Digest, tag?: Tag): void => {
@@ -95,7 +106,9 @@ async function planCopy(store: Store, { from, digest: root }: ArtifactCopy): Pro
   };
   add(root);
   await read(async (reader) => {
-    for await (const tag of tagsOf(reader, { repository: from, digest: root })) add(root, tag);
+    for await (const tag of tagsOf(reader, { repository: from, digest: root })) {
+      if (tag === (only ?? tag)) add(root, tag);
+    }
   });
   // The iterator of a map also visits the entries that are added meanwhile.
   for (const digest of plan.keys()) {

@@ -63,3 +63,19 @@ check("a copy that the project may not hold, or over an immutable tag, is refuse
   await call("POST /api/v2.0/projects/library/immutabletagrules", { body: rule });
   assert.equal(codeOf(await call(`POST ${copies}?from=team/app:v1`)), "412 PRECONDITION");
 });
+
+check(
+  "a copy of one tag leaves the target's other tags, and fails if the tag has moved",
+  async (api) => {
+    const { call, store } = api;
+    const other = testImage("other");
+    await pushImage(store, repository("team/app"), image, ["v1", "latest"]);
+    await pushImage(store, repository("library/copies/app"), other, ["latest"]);
+    const copy = (tag: string) => call(`POST ${copies}?from=team/app@${image.digest}&tag=${tag}`);
+    assert.equal(codeOf(await copy("v2")), "412 PRECONDITION");
+    assert.equal((await call(`GET ${copies}/${image.digest}`)).status, 404);
+    assert.equal((await copy("v1")).status, 201);
+    assert.equal((await call(`GET ${copies}/v1`)).json.digest, image.digest);
+    assert.equal((await call(`GET ${copies}/latest`)).json.digest, other.digest);
+  },
+);

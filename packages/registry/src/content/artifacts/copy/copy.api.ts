@@ -30,7 +30,11 @@ import { type CopyFailure, copyArtifact } from "./artifact-copy.api.ts";
 const copyQuery = {
   type: "object",
   required: ["from"],
-  properties: { from: { type: "string", maxLength: 1024 } },
+  properties: {
+    from: { type: "string", maxLength: 1024 },
+    /** A Sampan extension: copies only this one of the artifact's tags. */
+    tag: { type: "string", minLength: 1, maxLength: 128 },
+  },
 } as const;
 
 type CopyRequest = ApiRequest<RepositoryParams, XStatic<typeof copyQuery>>;
@@ -75,7 +79,10 @@ async function copy(
   if (denied !== null) return denied;
   const { from, digest, shown } = source.value;
   const by = { actor: actorOf(request.identity), nowMs: context.env.clock.now() };
-  const copied = await copyArtifact({ ...deps, store: context.store }, { from, to, digest, ...by });
+  const copied = await copyArtifact(
+    { ...deps, store: context.store },
+    { from, to, digest, tag: request.query.tag, ...by },
+  );
   if (!copied.ok) return copyFailed(copied.error, request.query.from);
   const [path] = request.url.split("?", 1);
   return { status: 201, headers: { Location: `${path}/${shown}` }, body: null };
@@ -139,6 +146,11 @@ function copyFailed(failure: CopyFailure, from: string): ApiReply {
     case "contended":
     case "undetermined":
       return commitFailed(failure);
+    case "tag-moved":
+      return failed(
+        "precondition",
+        `cannot copy the tag ${failure.tag}: it does not point at ${from}`,
+      );
     case "quota-exceeded":
       return failed("forbidden", describeExcess(failure));
     case "tag-immutable":
