@@ -42,6 +42,7 @@ test("every deletion of a running image names its nodes and asks", async (contex
   match(forced.err, /^warning: .* is running on 2 nodes/);
   await sampan(`artifact delete team/app@${digest}`, asks, usage);
   await sampan(`artifact delete team/app@${digest} --yes`);
+  await sampan(`running nodes team/app@${digest}`, / user:admin /);
   for (const line of ["trash purge team", "repository delete team/app --permanent"])
     await sampan(line, asks, usage);
   await sampan("project delete team --yes");

@@ -107,7 +107,7 @@ const nodes = verb({
       name: (node) => node.name,
       columns: {
         NODE: (node) => node.name,
-        SOURCE: ({ source }) => source,
+        SOURCE: ({ source_name }) => source_name,
         CONFIRMED: ({ confirmed_time }) => wholeSeconds(confirmed_time),
         CONTAINERS({ containers = 0, container_names: names = [] }) {
           const more = containers - names.length;
@@ -131,7 +131,7 @@ const silent = verb({
       name: (node) => node.name,
       columns: {
         NODE: (node) => node.name,
-        SOURCE: ({ source }) => source,
+        SOURCE: ({ source_name }) => source_name,
         STATE: ({ dropped }) => (dropped ? "dropped" : "silent"),
         ID: ({ node }) => node,
       },

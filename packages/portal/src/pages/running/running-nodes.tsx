@@ -41,13 +41,13 @@ export function RunningNodes({
   const columns: Column<ApiRunningNode>[] = [
     {
       title: t("node"),
-      cell: ({ name, source }) => (
+      cell: ({ name, source_name }) => (
         <div className="wrap-anywhere">
           <Text inherit fw={500} miw={70}>
             {name}
           </Text>
           <Text size="xs" c="dimmed">
-            {source}
+            {source_name}
           </Text>
         </div>
       ),

@@ -41,9 +41,10 @@ export const silentNodesSchema = {
       type: "array",
       items: {
         type: "object",
-        required: ["source", "node", "name", "dropped"],
+        required: ["source", "source_name", "node", "name", "dropped"],
         properties: {
           source: { type: "string" },
+          source_name: { type: "string" },
           node: { type: "string" },
           name: { type: "string" },
           dropped: { type: "boolean" },

@@ -22,10 +22,21 @@ export type ApiRunning = XStatic<typeof runningSchema>;
 
 const runningNodeSchema = {
   type: "object",
-  required: ["source", "node", "name", "image", "containers", "container_names", "confirmed_time"],
+  required: [
+    "source",
+    "source_name",
+    "node",
+    "name",
+    "image",
+    "containers",
+    "container_names",
+    "confirmed_time",
+  ],
   properties: {
     /** Who reports the node: `agents`, `reporter`, `robot:ID` or `user:ID`. */
     source: text,
+    /** The same, with the name of an account instead of its ID. */
+    source_name: text,
     /** Identifies the node among those of its source. */
     node: text,
     name: text,

@@ -3,9 +3,12 @@ import { ok } from "@sampan/env";
 import { nodeReportsMax, runningImagesMax } from "@sampan/oci/model";
 import { type Api, check } from "../../access/api/testing/api-world.ts";
 import { basic } from "../../access/auth/testing/auth-world.ts";
-import { outboxRows, runTransaction, withSnapshot } from "../../base/index.ts";
+import { type ApiRunningNode, outboxRows, runTransaction, withSnapshot } from "../../base/index.ts";
+import { pushImage, repository, testImage } from "../../base/meta/testing/meta-world.ts";
+import { turnOn } from "../../projects/undo/testing/restore-world.ts";
 import { sourceNodesMax } from "./source-nodes.store.ts";
 import { reportedNodes } from "./tables.store.ts";
+import { runOn } from "./testing/nodes.ts";
 
 const path = "/api/v2.0/running/reports";
 const image = (number: number, more: object = {}) => ({
@@ -104,4 +107,36 @@ check("a full source can change its nodes but add none, and lists them in pages"
   ]);
   equal((await list(`?after=${first.next}`)).nodes[0].node, nodeAt(nodeReportsMax));
   deepEqual((await (await createSource(api, "other")).send(report("over"))).json, accepted);
+});
+
+check("a source is shown and selected by its account's name", async (api) => {
+  await (await createSource(api, "ci")).send(report("a"));
+  await api.call(`POST ${path}`, { body: { reports: [report("b")] } });
+  const sources = async (): Promise<string[]> => {
+    const { json } = await api.call(`GET /api/v2.0/running/images/${image(1).digest}`);
+    return json.items.map((node: ApiRunningNode) => node.source_name);
+  };
+  deepEqual(await sources(), ["robot:ci", "user:admin"]);
+  equal((await api.call("DELETE /api/v2.0/running/nodes?node=a&source=user:admin")).status, 404);
+  await api.call("DELETE /api/v2.0/running/nodes?node=b&source=user:admin");
+  deepEqual(await sources(), ["robot:ci"]);
+});
+
+check("a deleted image that still runs is found under its repository", async (api) => {
+  const [app, other] = [testImage("app"), testImage("other")];
+  await turnOn(api.store);
+  await pushImage(api.store, repository("team/app"), app, ["v1"]);
+  await runOn(api, "n", [app, other]);
+  const { authorization } = await api.addUser("ann", "guest");
+  const artifacts = "/api/v2.0/projects/team/repositories/app/artifacts";
+  const nodesOf = async (digest: string, given = {}) => {
+    const { status, json } = await api.call(`GET ${artifacts}/${digest}/running`, given);
+    return status === 200 ? json.nodes : status;
+  };
+  await api.call("DELETE /api/v2.0/projects/team/repositories/app");
+  deepEqual([await nodesOf(app.digest), await nodesOf(app.digest, { authorization })], [1, 1]);
+  equal(await nodesOf(other.digest, { authorization }), 404);
+  await api.call("DELETE /api/v2.0/projects/team/trash?all=true");
+  deepEqual([await nodesOf(app.digest), await nodesOf(app.digest, { authorization })], [1, 404]);
+  equal(await nodesOf(image(2).digest), 404);
 });

@@ -16,8 +16,10 @@ import {
   forgottenNodesSchema,
   silentNodesMax,
   silentNodesSchema,
+  withSnapshot,
 } from "../../base/index.ts";
 import { allDroppedNodes, forgetNode, silentAfterMs, timedNodes } from "./silence.store.ts";
+import { withSourceNames } from "./source-names.store.ts";
 
 const name = { type: "string", minLength: 1, maxLength: 320 } as const;
 const query = {
@@ -27,6 +29,7 @@ const query = {
 type Query = XStatic<typeof query>;
 
 type FoundNode = ApiSilentNodes["items"][number];
+type UnnamedNode = Omit<FoundNode, "source_name">;
 
 export const silenceRoutes = [
   route({
@@ -66,7 +69,9 @@ async function forget(
   if (given.node !== undefined && nodes.length === 0)
     return failed("not-found", `${given.silent ? "silent " : ""}node ${given.node} not found`);
   if (nodes.length > 1 && given.silent !== true) {
-    const some = nodes.slice(0, 5).map(({ source, node }) => `${node} of the source ${source}`);
+    const some = nodes
+      .slice(0, 5)
+      .map(({ source_name, node }) => `${node} of the source ${source_name}`);
     return failed(
       "conflict",
       `several nodes match: ${some.join(", ")}; give the ID and source, or select the silent ones`,
@@ -81,17 +86,19 @@ async function forget(
 
 /** A node that was dropped counts as silent. */
 async function findNodes({ env, store }: Context, given: Query): Promise<FoundNode[]> {
-  const found: FoundNode[] = [];
+  const found: UnnamedNode[] = [];
   const listed = new Set<string>();
-  const consider = ({ source, node, name, dropped }: FoundNode, isSilent: boolean): void => {
+  const consider = ({ source, node, name, dropped }: UnnamedNode, isSilent: boolean): void => {
     const key = JSON.stringify([source, node]);
     const isNamed = given.node === undefined || given.node === node || given.node === name;
-    if (!isNamed || source !== (given.source ?? source) || listed.has(key)) return;
+    if (!isNamed || listed.has(key)) return;
     listed.add(key);
     if (isSilent || given.silent !== true) found.push({ source, node, name, dropped });
   };
   for await (const each of timedNodes(env.clock, store))
     consider({ ...each, dropped: false }, each.silentMs >= silentAfterMs);
   for await (const each of allDroppedNodes(store)) consider({ ...each, dropped: true }, true);
-  return found;
+  const named = await withSnapshot(store, (reader) => withSourceNames(reader, found));
+  const { source: wanted } = given;
+  return named.filter((each) => [undefined, each.source, each.source_name].includes(wanted));
 }

@@ -11,6 +11,7 @@ import {
   pagedReply,
   pageOf,
   pageQuery,
+  projectIn,
   type ReachableProject,
   reachableProjects,
   read,
@@ -29,10 +30,15 @@ import {
   artifactAt,
   artifactParams,
   artifactPath,
+  repositoryIn,
 } from "../artifacts/path-params.api.ts";
+import { pathOf } from "../trash/entries/keys.store.ts";
+import { findNewestEntry } from "../trash/entries/search.store.ts";
 import { findHolders } from "./holders.store.ts";
 import { countNodes, listNodes } from "./nodes.store.ts";
 import { runningDigestsOf } from "./running.store.ts";
+import { withSourceNames } from "./source-names.store.ts";
+import { runningTotals } from "./tables.store.ts";
 import { maySeeNodes } from "./totals.api.ts";
 
 /** Returns a test for the repositories that the caller reaches in any of the projects. */
@@ -79,9 +85,31 @@ async function ofArtifact(
   if (request.identity.type === "anonymous") return unauthorized("authentication required");
   return read(context, async (reader) => {
     const source = await artifactAt(reader, request);
-    if (!source.ok) return source.error;
-    return nodesReply(reader, request, await runningDigestsOf(reader, source.value));
+    if (source.ok) return nodesReply(reader, request, await runningDigestsOf(reader, source.value));
+    return (source.error.status === 404 && (await ofDeleted(reader, request))) || source.error;
   });
+}
+
+/**
+ * A deleted image may still run. The recycle bin shows that the repository had it. After a purge, only a
+ * caller who may ask about any digest gets a result.
+ */
+async function ofDeleted(
+  reader: Reader,
+  request: ApiRequest<ArtifactParams, PageQuery>,
+): Promise<ApiReply<ApiRunningNodes> | null> {
+  const project = projectIn(request);
+  const repository = repositoryIn(project, request.params.repository);
+  const parsed = parseDigest(request.params.reference);
+  if (repository === null || !parsed.ok) return null;
+  const digest = parsed.value;
+  const filter = { projectId: project.id, path: pathOf(repository), digest, orChild: true };
+  if ((await findNewestEntry(reader, filter)) !== null)
+    return nodesReply(reader, request, [digest]);
+  const mayAsk = await maySeeNodes(reader, request.identity);
+  return mayAsk && (await runningTotals.has(reader, digest))
+    ? digestReply(reader, request, digest)
+    : null;
 }
 
 /** It is for an image that no repository has, but also accepts one that the caller may read. */
@@ -91,17 +119,23 @@ async function ofDigest(
 ): Promise<ApiReply<ApiRunningNodes>> {
   const digest = parseDigest(request.params.digest);
   if (!digest.ok) return failed("bad-request", "invalid digest: expected sha256: and 64 digits");
-  return read(context, async (reader) => {
-    const artifacts = (await findHolders(reader, [digest.value]))[0]?.artifacts ?? [];
-    if (artifacts.length === 0) return nodesReply(reader, request, [digest.value]);
-    const mayRead = repositoryTest(
-      await reachableProjects(reader, request.identity, ["artifact:read"]),
-    );
-    const artifact = artifacts.find(({ repository }) => mayRead(repository));
-    if (artifact !== undefined)
-      return nodesReply(reader, request, await runningDigestsOf(reader, artifact));
-    return failed("forbidden", `you lack the permission artifact:read for ${digest.value}`);
-  });
+  return read(context, (reader) => digestReply(reader, request, digest.value));
+}
+
+async function digestReply(
+  reader: Reader,
+  request: ApiRequest<unknown, PageQuery>,
+  digest: Digest,
+): Promise<ApiReply<ApiRunningNodes>> {
+  const artifacts = (await findHolders(reader, [digest]))[0]?.artifacts ?? [];
+  if (artifacts.length === 0) return nodesReply(reader, request, [digest]);
+  const mayRead = repositoryTest(
+    await reachableProjects(reader, request.identity, ["artifact:read"]),
+  );
+  const artifact = artifacts.find(({ repository }) => mayRead(repository));
+  if (artifact !== undefined)
+    return nodesReply(reader, request, await runningDigestsOf(reader, artifact));
+  return failed("forbidden", `you lack the permission artifact:read for ${digest}`);
 }
 
 async function nodesReply(
@@ -112,8 +146,9 @@ async function nodesReply(
   if (!(await maySeeNodes(reader, identity)))
     return { status: 200, body: await countNodes(reader, digests) };
   const nodes = await listNodes(reader, digests);
-  const items = pageOf(nodes, query).map((node) => ({
+  const items = (await withSourceNames(reader, pageOf(nodes, query))).map((node) => ({
     source: node.source,
+    source_name: node.source_name,
     node: node.node,
     name: node.name,
     image: node.image,
