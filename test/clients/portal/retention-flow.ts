@@ -40,6 +40,8 @@ export const retentionFlow: TabCheck = {
 
     await button(page, "Dry run").click();
     const preview = page.getByRole("dialog", { name: "Dry run #" });
+    await preview.getByRole("row", { name: "app old" }).waitFor();
+    await preview.getByText("All repositories").click();
     await preview.getByText("1 of 2").waitFor();
     await button(preview, "Log").click();
     await tableRow(page, "old").getByText("To delete").waitFor();

@@ -8,9 +8,9 @@ import type {
 } from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
 import { rejectUnused } from "../../input.ts";
-import { openTable, printable, printJson } from "../../output.ts";
+import { openTable, printable, printJson, warn } from "../../output.ts";
 import { createdId, parseId, stateOf, warnIfPaused } from "../client/executions.ts";
-import { findIn, pagesOf, printList } from "../client/lists.ts";
+import { findIn, pagesOf, printList, printRows } from "../client/lists.ts";
 import { confirm, printDone, yesOption } from "../client/results.ts";
 import { wholeSeconds } from "../client/times.ts";
 import { type Call, type Verb, verb } from "../client/verb.ts";
@@ -135,7 +135,11 @@ undo a run with: sampan trash restore PROJECT --retention EXECUTION`,
     if (ended.emptied) await warnOfEmptied(call, policy, ended);
     const details = `for details, run: sampan retention logs ${project} ${id}`;
     const hasSucceeded = ended.status === "Success";
-    const text = hasSucceeded ? `${summaryOf(ended)}\n${details}` : summaryOf(ended);
+    const listing =
+      ended.deleted_artifacts || ended.deleted_tags
+        ? [`for a list, run: sampan retention deletions ${project} ${id}`]
+        : [];
+    const text = [summaryOf(ended), ...(hasSucceeded ? [...listing, details] : [])].join("\n");
     printDone(call, { text, json: ended, name: id });
     if (!dryRun && (ended.deleted_artifacts || ended.deleted_tags))
       undo.print(`${project} --retention ${id}`, "out");
@@ -226,6 +230,39 @@ const logs = verb<{ repository?: string }>({
   },
 });
 
+const deletions = verb({
+  name: "deletions",
+  words: executionWords,
+  description: "List what an execution deleted, or what a dry run would delete.",
+  quiet: "REPOSITORY@DIGEST",
+  examples: ["sampan retention deletions team-a", "sampan retention deletions team-a 12"],
+  async run(call, project, id?: string) {
+    const policy = await requirePolicy(call, project);
+    const execution = await findExecution(call, policy, id);
+    const params = paramsOf(policy, execution.id);
+    const route = `GET ${executionsRoute}/:execution/deletions` as const;
+    async function* rows() {
+      for await (const page of pagesOf(call.server, route, { params })) {
+        for (const { repository: path, items = [], complete } of page) {
+          const repository = `${project}/${path}`;
+          if (!complete) warn(call.terminal, `the list of ${repository} is incomplete`);
+          yield items.map((item) => ({ repository, ...item }));
+        }
+      }
+    }
+    await printRows<{ repository: string; digest: string; tags: string }>(call, rows(), {
+      plural: "deletions",
+      name: ({ repository, digest }) => `${repository}@${digest}`,
+      columns: {
+        REPOSITORY: ({ repository }) => repository,
+        TAGS: ({ tags }) => tags,
+        DIGEST: ({ digest }) => digest,
+      },
+    });
+    call.terminal.err(`sampan: ${summaryOf(execution)}\n`);
+  },
+});
+
 const stop = verb({
   name: "stop",
   words: executionWords,
@@ -246,4 +283,4 @@ const stop = verb({
   },
 });
 
-export const retentionExecutionVerbs: readonly Verb[] = [run, executions, logs, stop];
+export const retentionExecutionVerbs: readonly Verb[] = [run, executions, deletions, logs, stop];

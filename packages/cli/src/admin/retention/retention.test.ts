@@ -48,6 +48,7 @@ test("retention rules are edited and previewed, and delete only after a confirma
   const preview = JSON.parse(await retention("logs library --repository library/app --json"));
   ok(preview.freed_bytes > 0);
   await retention("logs library", /library\/app succeeded\n.*\| b1 [^\n]* DEL /s);
+  await retention("deletions library", /\nlibrary\/app +b1 +sha256:\S+\n(?!library)/);
   await retention("logs library --repository web", /did not cover repository web/, failure);
   await retention("run library", /most recently pushed.*Pass --yes to confirm/s, usage);
   await retention("run library", /cancelled/, { ...failure, answers: ["n"] });

@@ -1,6 +1,15 @@
 // Shows what one retention execution deleted or would delete, with the log of each repository.
 
-import { Alert, Badge, Button, Group, SimpleGrid, Stack, Text } from "@mantine/core";
+import {
+  Alert,
+  Badge,
+  Button,
+  Group,
+  SegmentedControl,
+  SimpleGrid,
+  Stack,
+  Text,
+} from "@mantine/core";
 import type { ApiRetentionExecution, ApiRetentionTask } from "@sampan/registry/schema";
 import { History } from "lucide-react";
 import { type ReactNode, useState } from "react";
@@ -14,6 +23,7 @@ import { EmptyState, Loaded } from "../../components/states.tsx";
 import { isUnfinished, StatusBadge, useFormats } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { RestoreDialog, UndoExecutionButton } from "../undo/restore-plan.tsx";
+import { Deletions } from "./deletions.tsx";
 import { useText } from "./messages.ts";
 import { emptiedText } from "./policy-changes.ts";
 import { TaskLog } from "./task-log.tsx";
@@ -37,16 +47,16 @@ export function ExecutionDialog({ policy, execution, onClose }: ExecutionDialogP
     query: list.query,
     isLive,
   });
-  const [logId, setLogId] = useState<number | null>(null);
-  const logged = tasks.data?.rows.find(({ id }) => id === logId);
+  const [logged, setLogged] = useState<Pick<ApiRetentionTask, "id" | "repository"> | null>(null);
+  const [view, setView] = useState("deletions");
   const log = usePlainText("GET /retentions/:policy/executions/:execution/tasks/:task", {
-    params: { ...params, task: logId ?? "" },
-    enabled: logged !== undefined,
-    isLive: isUnfinished(logged?.status),
+    params: { ...params, task: logged?.id ?? "" },
+    enabled: logged !== null,
+    isLive,
   });
   const logList = useListState({ prefix: "log_" });
   const closeLog = (): void => {
-    setLogId(null);
+    setLogged(null);
     logList.set({});
   };
   const { project, can } = useProject();
@@ -55,8 +65,8 @@ export function ExecutionDialog({ policy, execution, onClose }: ExecutionDialogP
     const selection = { project: project.name, retention_execution: execution.id };
     return <RestoreDialog selection={selection} onClose={onClose} />;
   }
-  const hasDeleted =
-    !execution.dry_run && Boolean(execution.deleted_artifacts || execution.deleted_tags);
+  const hasDeletions = Boolean(execution.deleted_artifacts || execution.deleted_tags);
+  const hasDeleted = !execution.dry_run && hasDeletions;
   const canUndo = hasDeleted && !isLive && can("repository:push") && !project.registry_id;
   const columns: Column<ApiRetentionTask>[] = [
     {
@@ -81,8 +91,8 @@ export function ExecutionDialog({ policy, execution, onClose }: ExecutionDialogP
     {
       title: common("actions"),
       align: "right",
-      cell: ({ id }) => (
-        <Button variant="default" size="compact-xs" onClick={() => setLogId(id)}>
+      cell: (task) => (
+        <Button variant="default" size="compact-xs" onClick={() => setLogged(task)}>
           {common("log")}
         </Button>
       ),
@@ -120,6 +130,17 @@ export function ExecutionDialog({ policy, execution, onClose }: ExecutionDialogP
             }
           />
         </SimpleGrid>
+        {hasDeletions && !logged && (
+          <SegmentedControl
+            aria-label={t("repositories")}
+            value={view}
+            onChange={setView}
+            data={[
+              { value: "deletions", label: t(execution.dry_run ? "wouldBeDeleted" : "DEL") },
+              { value: "repositories", label: t("allRepositories") },
+            ]}
+          />
+        )}
         {logged ? (
           <>
             <Group justify="space-between">
@@ -127,13 +148,15 @@ export function ExecutionDialog({ policy, execution, onClose }: ExecutionDialogP
                 {t("logOf", { name: logged.repository })}
               </Text>
               <Button variant="default" size="compact-sm" autoFocus onClick={closeLog}>
-                {t("allRepositories")}
+                {t("closeLog")}
               </Button>
             </Group>
             <Loaded query={log}>
               {(text) => <TaskLog log={text} isDryRun={execution.dry_run} />}
             </Loaded>
           </>
+        ) : hasDeletions && view === "deletions" ? (
+          <Deletions policy={policy} execution={execution} onOpenLog={setLogged} />
         ) : (
           <DataTable
             label={t("repositories")}

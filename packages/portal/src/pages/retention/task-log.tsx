@@ -1,13 +1,13 @@
 // Shows the log of one repository: what happens to each artifact or tag, and the other messages.
 
 import { Badge, Stack, Text } from "@mantine/core";
+import { type LogRow, parseTaskLog } from "@sampan/registry/schema";
 import { type ReactNode, useMemo } from "react";
 import { CodeBlock } from "../../components/code.tsx";
 import { type Column, LocalTable } from "../../components/data-table.tsx";
 import { useListState } from "../../components/list-state.ts";
 import { ShortDigest, Time } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
-import { type LogRow, parseTaskLog } from "./log-rows.ts";
 import { useText } from "./messages.ts";
 
 const verdictColors = {

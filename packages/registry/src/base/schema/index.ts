@@ -51,6 +51,7 @@ export * from "./report-csv.ts";
 export * from "./repository-size.ts";
 export * from "./restore.ts";
 export * from "./retention.ts";
+export * from "./retention-log.ts";
 export * from "./retention-rule.ts";
 export * from "./robot.ts";
 export * from "./role.ts";

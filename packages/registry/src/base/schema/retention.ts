@@ -188,6 +188,29 @@ export const retentionTaskSchema = {
 } as const;
 export type ApiRetentionTask = XStatic<typeof retentionTaskSchema>;
 
+/** What an execution deleted in one repository, or what a dry run would delete. */
+export const retentionDeletionsSchema = {
+  type: "object",
+  required: ["task_id", "repository", "items", "complete"],
+  properties: {
+    task_id: integer,
+    /** Without the project's name. */
+    repository: string,
+    items: {
+      type: "array",
+      items: {
+        type: "object",
+        required: ["digest", "tags"],
+        /** `tags` is as in the log: separated by commas, and empty for an untagged artifact. */
+        properties: { digest: string, tags: string },
+      },
+    },
+    /** False if the task is running, or its log has left out rows that may be deletions. */
+    complete: { type: "boolean" },
+  },
+} as const;
+export type ApiRetentionDeletions = XStatic<typeof retentionDeletionsSchema>;
+
 const selectorKindsSchema = {
   type: "array",
   items: {

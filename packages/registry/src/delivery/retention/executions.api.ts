@@ -18,6 +18,7 @@ import {
   route,
 } from "../../access/index.ts";
 import {
+  type ApiRetentionDeletions,
   type ApiRetentionExecution,
   type ApiRetentionTask,
   arrayOf,
@@ -26,13 +27,16 @@ import {
   isSequenceNumber,
   jobExecutions,
   listExecutions,
+  parseTaskLog,
   pathParams,
+  retentionDeletionsSchema,
   retentionExecutionSchema,
   retentionTaskSchema,
   startRetentionSchema,
   stopExecution,
   stopRetentionSchema,
 } from "../../base/index.ts";
+import { pathOf } from "../../content/index.ts";
 import {
   type PolicyParams,
   policyParams,
@@ -48,9 +52,11 @@ import {
   pageTasks,
   readTaskLog,
   retentionJob,
+  scanTasks,
   type Task,
   vendorOf,
 } from "./records.store.ts";
+import { omittedOthers } from "./task-log.core.ts";
 
 const all = `${policyPath}/executions`;
 const one = `${all}/:execution`;
@@ -96,6 +102,13 @@ export const executionRoutes = [
     path: `${one}/tasks`,
     schema: { params, query, reply: arrayOf(retentionTaskSchema) },
     ...withPolicy("list", withExecution(tasks)),
+  }),
+  route({
+    operation: "sampanListRetentionDeletions",
+    method: "GET",
+    path: `${one}/deletions`,
+    schema: { params, query, reply: arrayOf(retentionDeletionsSchema) },
+    ...withPolicy("read", withExecution(deletions)),
   }),
   route({
     operation: "getRetentionTaskLog",
@@ -173,6 +186,31 @@ async function tasks(
   return pagedReply(request.url, request.query, { total: found.total, body });
 }
 
+/** Pages through the repositories that lose something. */
+function deletions(
+  context: Context,
+  { params, query, url }: ApiRequest<Params, PageQuery>,
+): Promise<ListReply<ApiRetentionDeletions>> {
+  return read(context, async (reader) => {
+    const found: Task[] = [];
+    for await (const task of scanTasks(reader, params))
+      if (task.deletedArtifacts + task.deletedTags > 0) found.push(task);
+    const body = await Promise.all(
+      pageOf(found, query).map(async (task): Promise<ApiRetentionDeletions> => {
+        const { rows, messages } = parseTaskLog((await readTaskLog(reader, params, task.id)) ?? "");
+        const deleted = rows.filter(({ verdict }) => verdict === "DEL");
+        return {
+          task_id: task.id,
+          repository: pathOf(task.repository),
+          items: deleted.map(({ digest, tags }) => ({ digest, tags })),
+          complete: task.endMs !== null && deleted.length > 0 && !messages.includes(omittedOthers),
+        };
+      }),
+    );
+    return pagedReply(url, query, { total: found.length, body });
+  });
+}
+
 async function log(context: Context, { params }: ApiRequest<XStatic<typeof taskParams>>) {
   const text = await read(context, (reader) => readTaskLog(reader, params, params.task));
   if (text !== null) return reply(200, text);
@@ -217,7 +255,7 @@ function apiTask(task: Task, execution: Execution): ApiRetentionTask {
   return {
     id: task.id,
     execution_id: execution.id,
-    repository: task.repository.slice(task.repository.indexOf("/") + 1),
+    repository: pathOf(task.repository),
     job_id: String(execution.firstTask),
     status,
     // Harbor gives all final statuses the same code.

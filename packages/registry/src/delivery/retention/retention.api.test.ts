@@ -147,6 +147,10 @@ check("a dry run reports what the real run then deletes", async (api) => {
     assert.deepEqual([task.repository, task.deleted_artifacts, task.deleted_tags], ["app", 1, 1]);
     assert.match((await call(`GET ${tasks}/${task.id}`)).text, /\| v1 .*DEL .*\n.*\| v2 .*RETAIN/);
     assert.equal((await call(`GET ${tasks}/2`)).status, 404);
+    const items = [{ digest: old.digest, tags: "v1" }];
+    assert.deepEqual((await call(`GET ${started.headers.get("location")}/deletions`)).json, [
+      { task_id: task.id, repository: "app", items, complete: true },
+    ]);
     assert.equal(await exists(store, app, old), isDryRun);
   }
 

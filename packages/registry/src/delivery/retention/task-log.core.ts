@@ -23,6 +23,9 @@ export type Verdict =
   /** It was pushed, tagged, labelled or pulled during the run. */
   | "CHANGED";
 
+/** The end of the last line of a log that may lack deletions. */
+export const omittedOthers = "are not retained by a rule.";
+
 const rowTagsMax = 10;
 const taskRowsMax = 10_000;
 
@@ -38,7 +41,7 @@ export class TaskLog {
   readonly #budget: RowBudget;
   readonly #retained: string[] = [];
   readonly #others: string[] = [];
-  #omitted = 0;
+  readonly #omitted = { retained: 0, others: 0 };
 
   constructor(budget: RowBudget) {
     this.#budget = budget;
@@ -48,7 +51,7 @@ export class TaskLog {
     const kind = verdict === "RETAIN" ? "retained" : "others";
     const rows = verdict === "RETAIN" ? this.#retained : this.#others;
     if (this.#budget[kind] === 0 || rows.length === taskRowsMax) {
-      this.#omitted += 1;
+      this.#omitted[kind] += 1;
       return;
     }
     this.#budget[kind] -= 1;
@@ -69,7 +72,10 @@ export class TaskLog {
       "Reason",
       "Retention",
     ];
-    const omitted = this.#omitted === 0 ? [] : [`${this.#omitted} more rows are not shown.`];
+    const { retained, others } = this.#omitted;
+    const ofOthers = others === 0 ? "" : ` ${others} of them ${omittedOthers}`;
+    const count = retained + others;
+    const omitted = count === 0 ? [] : [`${count} more rows are not shown.${ofOthers}`];
     const rule = rowOf(widths.map((width) => "-".repeat(width)));
     return [rowOf(head), rule, ...this.#others, ...this.#retained, ...omitted];
   }

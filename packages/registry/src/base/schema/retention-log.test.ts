@@ -1,6 +1,6 @@
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
-import { parseTaskLog } from "./log-rows.ts";
+import { parseTaskLog } from "./retention-log.ts";
 
 test("a task's log is split into table rows and messages, and no other line is lost", () => {
   const log = `started | dry run
