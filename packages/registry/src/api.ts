@@ -104,6 +104,7 @@ type AnyRoute =
   | In<typeof import("./security/security-hub/running.api.ts")>
   | In<typeof import("./content/running/where.api.ts")>
   | In<typeof import("./security/security-hub/security-hub.api.ts")>
+  | In<typeof import("./security/security-hub/unscanned.api.ts")>
   | In<typeof import("./security/signing/signers.api.ts")>
   | In<typeof import("./operation/storage/scrub/scrub.api.ts")>
   | In<typeof import("./operation/storage/storage.api.ts")>

@@ -5,11 +5,11 @@ import { type ApiScanExportRequest, scanExportDataType } from "@sampan/registry/
 import { CommandFailure } from "../../failure.ts";
 import { rejectUnused } from "../../input.ts";
 import { printTable } from "../../output.ts";
-import { findIn, printList, textOf } from "../client/lists.ts";
+import { findIn, printList, responsesOf, textOf } from "../client/lists.ts";
 import { projectId } from "../client/project-id.ts";
 import { printObject } from "../client/results.ts";
 import type { ServerClient } from "../client/server-client.ts";
-import { append, verb } from "../client/verb.ts";
+import { append, type Call, verb } from "../client/verb.ts";
 import {
   nodesText,
   noteUnsearched,
@@ -70,7 +70,8 @@ export const affectedVerb = verb<AffectedOptions>({
       plural: `scanned${running ? " running" : ""} images with ${id}`,
       name: ({ repository_name, digest }) => `${repository_name}@${digest}`,
       columns: {
-        REPOSITORY: ({ repository_name }) => repository_name,
+        REPOSITORY: ({ repository_name, scanned_in }) =>
+          scanned_in ? `${repository_name} (scanned in ${scanned_in})` : repository_name,
         TAGS: ({ tags }) => tags?.join(" "),
         ID: ({ cve_id }) => cve_id,
         SEVERITY: ({ severity }) => severity?.toLowerCase(),
@@ -81,9 +82,20 @@ export const affectedVerb = verb<AffectedOptions>({
         DIGEST: ({ digest }) => digest,
       },
     });
-    if (running) await noteUnsearched(call, project);
+    await (running ? noteUnsearched : noteUnscanned)(call, project);
   },
 });
+
+async function noteUnscanned({ server, terminal }: Call, project?: string): Promise<void> {
+  let total = 0;
+  for await (const { count } of responsesOf(server, "GET /security/unscanned", {
+    query: { project },
+  }))
+    total += count;
+  if (total === 0) return;
+  const images = total === 1 ? "1 image has" : `${total} images have`;
+  terminal.err(`sampan: ${images} no scan, and may be affected too; see: sampan scan --help\n`);
+}
 
 /** A malformed id is an error, because an empty list would read as "not affected". */
 function parseVulnerabilityId(text: string): string {

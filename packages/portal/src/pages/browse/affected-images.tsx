@@ -1,18 +1,19 @@
 // The images that have one vulnerability, in the projects that the user can read.
 
-import { Text } from "@mantine/core";
+import { Alert, Text } from "@mantine/core";
 import type { ApiVulnerabilityItem } from "@sampan/registry/schema";
+import { useQuery } from "@tanstack/react-query";
 import { ShieldCheck } from "lucide-react";
 import type { ReactNode } from "react";
 import { request } from "../../api/client.ts";
 import { type Column, LocalTable } from "../../components/data-table.tsx";
 import { useListState } from "../../components/list-state.ts";
 import { Section } from "../../components/page.tsx";
-import { EmptyState } from "../../components/states.tsx";
-import { SeverityBadge } from "../../components/values.tsx";
+import { EmptyState, ErrorAlert } from "../../components/states.tsx";
+import { SeverityBadge, useFormats } from "../../components/values.tsx";
 import { useRunningColumn } from "../running/running-column.tsx";
 import { runningIn } from "../running/running-filter.tsx";
-import { FoundImage, useImageSearch } from "./image-search.tsx";
+import { cursorOf, FoundImage, useImageSearch } from "./image-search.tsx";
 import { useText } from "./search-messages.ts";
 
 export function AffectedImages({ id }: { readonly id: string }): ReactNode {
@@ -43,6 +44,7 @@ export function AffectedImages({ id }: { readonly id: string }): ReactNode {
   return (
     <Section bare title={id} description={advisory}>
       {failure}
+      {!running && <UnscannedAlert />}
       <LocalTable
         label={t("affectedBy", { text: id })}
         rows={rows}
@@ -55,5 +57,30 @@ export function AffectedImages({ id }: { readonly id: string }): ReactNode {
       />
       {progress}
     </Section>
+  );
+}
+
+/** The filter for running images has its own count. */
+function UnscannedAlert(): ReactNode {
+  const t = useText();
+  const { number } = useFormats();
+  const { data: count, error } = useQuery({
+    queryKey: ["image-search", "unscanned"],
+    async queryFn({ signal }) {
+      let total = 0;
+      for (let after: string | null = ""; after !== null;) {
+        const response = await request("GET /security/unscanned", { query: { after }, signal });
+        total += (await response.json()).count;
+        after = cursorOf(response);
+      }
+      return total;
+    },
+    refetchOnWindowFocus: false,
+  });
+  if (!count) return <ErrorAlert error={error} />;
+  return (
+    <Alert color="yellow" title={t("maybeAffected")} mb="sm">
+      {t("unscanned", { images: number(count) })}
+    </Alert>
   );
 }

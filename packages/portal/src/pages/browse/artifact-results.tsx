@@ -1,6 +1,6 @@
 // The artifacts that a search finds by tag, digest or label.
 
-import { Alert, Badge, Text } from "@mantine/core";
+import { Alert, Anchor, Badge, Text } from "@mantine/core";
 import type { ApiFoundArtifact } from "@sampan/registry/schema";
 import { Tag } from "lucide-react";
 import type { ReactNode } from "react";
@@ -16,6 +16,10 @@ import { NameLink } from "./columns.tsx";
 import { useText } from "./search-messages.ts";
 import type { ArtifactQuery } from "./search-query.ts";
 
+const firstFoundMax = 200;
+/** The API's limit. */
+const foundMax = 1_000;
+
 export function ArtifactResults({
   query,
   empty,
@@ -27,9 +31,8 @@ export function ArtifactResults({
   const common = useCommonText();
   const { bytes, number } = useFormats();
   const list = useListState({ prefix: "artifacts-" });
-  const found = useJson("GET /search/artifacts", {
-    query: { ...query, limit: 200 },
-  });
+  const limit = list.get("all") ? foundMax : firstFoundMax;
+  const found = useJson("GET /search/artifacts", { query: { ...query, limit } });
   const name = ({
     repository_name: repository,
     digest,
@@ -59,7 +62,20 @@ export function ArtifactResults({
           >
             {!complete && (
               <Alert color="yellow" mb="sm">
-                {t("searchIncomplete")}
+                {t(artifacts.length < limit ? "searchIncomplete" : "searchLimited", {
+                  limit: number(limit),
+                })}{" "}
+                {artifacts.length === limit && limit < foundMax && (
+                  <Anchor
+                    component="button"
+                    inherit
+                    underline="always"
+                    c="inherit"
+                    onClick={() => list.set({ all: 1 })}
+                  >
+                    {t("showUpTo", { limit: number(foundMax) })}
+                  </Anchor>
+                )}
               </Alert>
             )}
             <LocalTable

@@ -25,6 +25,12 @@ export interface ImageSearch<Body, Row> {
   readonly progress: ReactNode;
 }
 
+/** Returns null after the last batch. */
+export function cursorOf({ headers }: Pick<Response, "headers">): string | null {
+  const next = /\?([^>]*)>; rel="next"/.exec(headers.get("Link") ?? "")?.[1];
+  return new URLSearchParams(next).get("after");
+}
+
 /** `key` identifies the search in the cache. `read` requests the batch after a cursor. */
 export function useImageSearch<Body, Row>(
   key: readonly string[],
@@ -37,9 +43,7 @@ export function useImageSearch<Body, Row>(
     queryKey: ["image-search", ...key],
     async queryFn({ pageParam: after, signal }) {
       const response = await read(after, signal);
-      const next = /\?([^>]*)>; rel="next"/.exec(response.headers.get("Link") ?? "")?.[1];
-      const body = await response.json();
-      return { body, cursor: new URLSearchParams(next).get("after") };
+      return { body: await response.json(), cursor: cursorOf(response) };
     },
     initialPageParam: "",
     getNextPageParam: (batch) => batch.cursor,
@@ -74,10 +78,12 @@ interface FoundImageProps {
     readonly repository_name: string;
     readonly digest: string;
     readonly tags?: readonly string[];
+    readonly scanned_in?: string;
   };
 }
 
 export function FoundImage({ item }: FoundImageProps): ReactNode {
+  const t = useText();
   return (
     <div className="wrap-anywhere">
       <Anchor component={Link} to={artifactLink(item.repository_name, item.digest)} fw={500}>
@@ -86,6 +92,11 @@ export function FoundImage({ item }: FoundImageProps): ReactNode {
       <Text size="xs" c="dimmed" lineClamp={2}>
         <ShortDigest digest={item.digest} /> {item.tags?.length ? `· ${item.tags.join(", ")}` : ""}
       </Text>
+      {item.scanned_in && (
+        <Text size="xs" maw={260}>
+          {t("scannedIn", { name: item.scanned_in })}
+        </Text>
+      )}
     </div>
   );
 }

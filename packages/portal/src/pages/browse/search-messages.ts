@@ -36,6 +36,10 @@ export const { useText } = defineMessages(
     searchIncomplete:
       "The search stopped early, so more artifacts may match. " +
       "Type a longer text, or add in:PROJECT or in:PROJECT/REPOSITORY.",
+    searchLimited:
+      "These are only the first {{limit}} matches. " +
+      "Type a longer text, or add in:PROJECT or in:PROJECT/REPOSITORY.",
+    showUpTo: "Show up to {{limit}}",
     image: "Image",
     severity: "Severity",
     package: "Package",
@@ -43,6 +47,11 @@ export const { useText } = defineMessages(
     fixedIn: "Fixed in",
     noneAffected: "No affected images found",
     noneAffectedHint: "Only scanned images in the projects that you can read were searched.",
+    maybeAffected: "Other images may be affected too",
+    unscanned:
+      "Images without a successful scan: {{images}}. " +
+      "They are listed only if a scanned image has the same digest.",
+    scannedIn: "Not scanned here, but the same image as in {{name}}",
     containing: "Images that contain {{text}}",
     searchAsPackage: "Search as a package",
     searchedImages: "Images searched: {{images}}",
@@ -89,6 +98,9 @@ export const { useText } = defineMessages(
     "match-label": "标签 {{value}}",
     searchIncomplete:
       "搜索提前结束，可能还有更多匹配的制品。请输入更长的文本，或添加 in:项目 或 in:项目/镜像仓库。",
+    searchLimited:
+      "仅显示前 {{limit}} 个匹配项。请输入更长的文本，或添加 in:项目 或 in:项目/镜像仓库。",
+    showUpTo: "最多显示 {{limit}} 个",
     image: "镜像",
     severity: "严重程度",
     package: "组件",
@@ -96,6 +108,9 @@ export const { useText } = defineMessages(
     fixedIn: "修复版本",
     noneAffected: "未发现受影响的镜像",
     noneAffectedHint: "仅搜索了您有权查看的项目中已扫描的镜像。",
+    maybeAffected: "其他镜像也可能受影响",
+    unscanned: "未成功扫描的镜像：{{images}}。仅当已扫描的镜像具有相同摘要时才会列出。",
+    scannedIn: "此处未扫描，但与 {{name}} 中的镜像相同",
     containing: "包含 {{text}} 的镜像",
     searchAsPackage: "按组件搜索",
     searchedImages: "已搜索的镜像数：{{images}}",

@@ -95,6 +95,8 @@ export const vulnerabilityItemSchema = {
     project_id: integer,
     repository_name: text,
     digest: text,
+    /** In `/security/affected`, for an image without a scan: the repository whose copy has the finding. */
+    scanned_in: text,
     /** The tags of the image, and of the indexes that list it. */
     tags: texts,
     /** Only if any node reports its containers. */

@@ -14,6 +14,7 @@ import {
 import { findingsOf, scannedImages, sourceFor } from "./scanned-images.ts";
 import type { Match } from "./search.ts";
 import type { SecurityHubDeps } from "./security-hub.api.ts";
+import { withUnscannedCopies } from "./unscanned-copies.ts";
 import { apiItems } from "./vulnerability-item.api.ts";
 
 const affectedQuery = {
@@ -44,6 +45,9 @@ async function affected(
 ): Promise<ListReply<ApiVulnerabilityItem>> {
   const projects = await remainingProjects(context, identity, query);
   if (!projects.ok) return projects.error;
+  const { after: _, ...fromStart } = query;
+  const covered = query.after ? await remainingProjects(context, identity, fromStart) : projects;
+  if (!covered.ok) return covered.error;
   const id = query.cve_id.trim().toLowerCase();
   const isId = (name: string) => name.toLowerCase() === id;
   const select = findingFilter((finding) => isId(finding.id) || finding.aliases.some(isId));
@@ -56,9 +60,19 @@ async function affected(
     const respond = async (last: ManifestOf | null): Promise<ListReply<ApiVulnerabilityItem>> => ({
       status: 200,
       headers: nextPageHeaders(url, last),
-      body: await read(context, (reader) =>
-        apiItems(reader, identity, matches, { withTags: true }),
-      ),
+      body: await read(context, async (reader) => {
+        const found = await withUnscannedCopies(
+          reader,
+          source,
+          covered.value.map((it) => it.project),
+          matches,
+        );
+        const items = await apiItems(reader, identity, found, { withTags: true });
+        return items.map((item, at) => {
+          const scanned_in = found[at]?.scannedIn;
+          return scanned_in ? { ...item, scanned_in } : item;
+        });
+      }),
     });
     for (const { project, after } of projects.value) {
       for await (const image of scannedImages(source, project.name, after)) {

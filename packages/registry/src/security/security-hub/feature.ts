@@ -10,6 +10,7 @@ import { runningImageRoutes } from "./running.api.ts";
 import { createScanSource, type ScanSource } from "./scanned-images.ts";
 import { SearchLimit } from "./search-limit.api.ts";
 import { securityHubRoutes } from "./security-hub.api.ts";
+import { unscannedRoutes } from "./unscanned.api.ts";
 
 export function createSecurityHubFeature(
   env: Env,
@@ -26,6 +27,7 @@ export function createSecurityHubFeature(
         ...affectedRoutes,
         ...packageRoutes,
         ...runningImageRoutes,
+        ...unscannedRoutes,
       ]),
       ...exportRoutes,
     ],

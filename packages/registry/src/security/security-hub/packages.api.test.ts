@@ -36,6 +36,8 @@ checkScans(
       [[backdoored.digest, ["bad"], "5.6.0-0.2"]],
     );
 
+    assert.deepEqual((await world.call("GET /security/unscanned")).json, { count: 1 });
+
     const pages: Answer[] = [];
     for (let next: string | undefined = "/security/packages?name=liblzma5&page_size=1"; next;) {
       const page: Answer = await world.call(`GET ${next}`);

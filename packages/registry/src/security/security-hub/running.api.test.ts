@@ -62,6 +62,7 @@ check("an artifact has counts for its readers, and names for administrators", as
   deepEqual(page.json.items, [
     {
       source: "agents",
+      source_name: "agents",
       node: "n-10",
       name: "n-10",
       image: "registry.example.com/app:1",
@@ -131,6 +132,21 @@ check("the searches and the summary can cover only the running images", async (a
   );
 });
 
+check("a search lists an unscanned copy once, to those who may read it", async (api) => {
+  const { store, call } = api;
+  await pushScanned(store, "library/web:v1", [flaw]);
+  for (const name of ["library/copy", "team/copy"])
+    await pushImage(store, repository(name), testImage("library/web:v1"), ["prod"]);
+  const found = async (query: string, given = {}) =>
+    (await call(`${v2}/security/affected?cve_id=${flaw.id}${query}`, given)).json.map(
+      (it: ApiVulnerabilityItem) => `${it.repository_name}:${it.tags} ${it.scanned_in}`,
+    );
+  const inLibrary = ["library/web:v1 undefined", "library/copy:prod library/web"];
+  deepEqual(await found(""), [...inLibrary, "team/copy:prod library/web"]);
+  deepEqual(await found("&project=library"), inLibrary);
+  deepEqual(await found("", await api.addUser("olga")), inLibrary);
+});
+
 check("an eStargz copy that runs stands for its original", async (api) => {
   const { store, call } = api;
   const original = await pushScanned(store, "library/web:v1", [flaw]);
@@ -155,7 +171,9 @@ check("silent nodes are listed by name, and others are not", async (api) => {
   await runOn({ env: { ...api.env, clock }, store: api.store }, "quiet", [{ digest: foreign }]);
   await runOn(api, "lively", [{ digest: foreign }]);
   deepEqual((await api.call(`${v2}/running/silent-nodes`)).json, {
-    items: [{ source: "agents", node: "quiet", name: "quiet", dropped: false }],
+    items: [
+      { source: "agents", source_name: "agents", node: "quiet", name: "quiet", dropped: false },
+    ],
     total: 1,
   });
 });

@@ -1,0 +1,69 @@
+// Counts the images that a search for a vulnerability cannot examine, so that an empty result is not taken
+// for "none". It has the parameters and the cursor of the searches.
+
+import { setImmediate } from "node:timers/promises";
+import type { Reader } from "@sampan/kv/txn";
+import { ScanError } from "@sampan/scanner/model";
+import { read, route } from "../../access/index.ts";
+import { isGenerated, type ManifestOf } from "../../content/index.ts";
+import { projectManifests } from "./image-packages.ts";
+import {
+  nextPageHeaders,
+  pagedSearchParameters,
+  remainingProjects,
+  searchMsMax,
+} from "./paged-search.api.ts";
+import type { ScanSource } from "./scanned-images.ts";
+import type { SecurityHubDeps } from "./security-hub.api.ts";
+
+const { project, after } = pagedSearchParameters;
+
+export const unscannedRoutes = [
+  route({
+    operation: "sampanCountUnscannedImages",
+    method: "GET",
+    path: "/api/v2.0/security/unscanned",
+    access: "user",
+    schema: {
+      query: { type: "object", properties: { project, after } },
+      reply: { type: "object", required: ["count"], properties: { count: { type: "integer" } } },
+    },
+    async handle(context, { identity, query, url }, { source, limit }: SecurityHubDeps) {
+      const projects = await remainingProjects(context, identity, query);
+      if (!projects.ok) return projects.error;
+      return limit.run(async (signal) => {
+        const { clock } = context.env;
+        const deadlineMs = clock.monotonic() + searchMsMax;
+        let count = 0;
+        const respond = (last: ManifestOf | null) =>
+          ({ status: 200, headers: nextPageHeaders(url, last), body: { count } }) as const;
+        for (const { project, after } of projects.value) {
+          for await (const manifest of projectManifests(source, project.name, after)) {
+            signal.throwIfAborted();
+            if (!project.repositories.has(manifest.repository)) continue;
+            if (await read(context, (reader) => isUnscanned(reader, source, manifest))) count += 1;
+            if (clock.monotonic() >= deadlineMs) return respond(manifest);
+          }
+        }
+        return respond(null);
+      });
+    },
+  }),
+];
+
+async function isUnscanned(
+  reader: Reader,
+  { reports }: ScanSource,
+  manifest: ManifestOf,
+): Promise<boolean> {
+  await setImmediate();
+  if ((await reports.among(reader, [manifest])).length > 0) return false;
+  if (await isGenerated(reader, manifest)) return false;
+  try {
+    // The images of an index count on their own.
+    return (await reports.images(reader, manifest)).includes(manifest.digest);
+  } catch (error) {
+    if (error instanceof ScanError) return true;
+    throw error;
+  }
+}
