@@ -34,6 +34,7 @@ export const actionsFlow: TabCheck = {
 
     await submit(await openDialog(page, "Evict west-1"), "Evict");
     await page.getByRole("heading", { name: "Evicted nodes" }).waitFor();
+    await page.getByRole("table", { name: "Evicted nodes" }).getByText("west-1").waitFor();
     await submit(await openDialog(page, "Readmit west-1"), "Readmit");
     await page.getByText("Every supernode has readmitted west-1.").waitFor();
 

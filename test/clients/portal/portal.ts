@@ -7,6 +7,7 @@ import { blockFlow } from "./block-flow.ts";
 import { browseFlows } from "./browse-flows.ts";
 import { browserNeeds, launchBrowser } from "./browser.ts";
 import { startDemo } from "./demo/demo.ts";
+import { factsFlow } from "./facts-flow.ts";
 import { inNewTab } from "./fixture.ts";
 import { flows } from "./flows.ts";
 import { healthFlow } from "./health-flow.ts";
@@ -66,6 +67,7 @@ async function prepare({ folder, atEnd, isShortRun = false }: Bench): Promise<re
     inputFlow,
     statusFlow,
     blockFlow,
+    factsFlow,
     // It evicts the node west-1, which earlier flows need.
     actionsFlow,
     // It blocks an image, which earlier flows pull.

@@ -137,7 +137,7 @@ test("an administrator operates the swarm as far as its supernodes allow", async
   };
   deepEqual(await confirmations("PUT"), [true, true]);
   await reaches(0);
-  deepEqual((await call("GET /system/p2p/evictions")).json, [{ id: node?.id }]);
+  deepEqual((await call("GET /system/p2p/evictions")).json, [{ id: node?.id, name: node?.name }]);
   await strict.daemon.stop();
   deepEqual(await confirmations("DELETE"), [false, true]);
   deepEqual((await call("GET /system/p2p/evictions")).json, []);

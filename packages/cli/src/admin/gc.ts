@@ -5,6 +5,7 @@ import type { ApiGcStatus } from "@sampan/registry/schema";
 import { printJson, printTable } from "../output.ts";
 import { recurringVerbs } from "./client/recurring.ts";
 import { type Noun, verb } from "./client/verb.ts";
+import { counted } from "./retention/policy.ts";
 import { findStatus, usageText } from "./trash/notices.ts";
 
 const status = verb({
@@ -53,9 +54,16 @@ function resultOf(attributes: Readonly<Record<string, unknown>>): string | undef
   const { freed_space: freed, waiting_space: waits, dry_run: isDry } = attributes;
   if (typeof freed !== "number") return undefined;
   const what = `${formatBytes(freed)}${withManifests(attributes["purged_manifests"])}`;
-  if (isDry === true) return `would free ${what}`;
+  if (isDry === true) return `would free ${what}${untaggedText(attributes)}`;
   const more = typeof waits === "number" && waits > 0 ? `, ${formatBytes(waits)} pending` : "";
-  return `freed ${what}${more}`;
+  return `freed ${what}${more}${untaggedText(attributes)}`;
+}
+
+function untaggedText(attributes: Readonly<Record<string, unknown>>): string {
+  const { untagged_manifests: count, trashed_manifests: trashed, dry_run: isDry } = attributes;
+  if (typeof count !== "number") return "";
+  const where = trashed ? `, ${trashed} of them into the recycle bin` : "";
+  return `; ${isDry === true ? "would delete" : "deleted"} ${counted(count, "untagged manifest")}${where}`;
 }
 
 /** Deleting an untagged image frees no space if its blobs are shared, so the count is shown too. */

@@ -7,7 +7,8 @@ import { printLog } from "./client/recurring.ts";
 import { printDone, printObject } from "./client/results.ts";
 import type { ServerClient } from "./client/server-client.ts";
 import { wholeSeconds } from "./client/times.ts";
-import { type Noun, verb } from "./client/verb.ts";
+import { type Call, type Noun, verb } from "./client/verb.ts";
+import { counted } from "./retention/policy.ts";
 
 const list = verb({
   name: "list",
@@ -26,8 +27,19 @@ const list = verb({
         WORKER: ({ pool_id }) => pool_id,
       },
     });
+    await noteReplications(call);
   },
 });
+
+/** The workers of replication are not among those of the job service. */
+async function noteReplications({ server, terminal }: Call): Promise<void> {
+  const query = { status: "InProgress", page_size: 1 } as const;
+  const answer = await server.ask("GET /replication/executions", { query });
+  const count = answer.ok ? Number(answer.headers.get("x-total-count")) : 0;
+  if (count === 0) return;
+  const running = counted(count, "replication execution");
+  terminal.err(`sampan: not listed: ${running} in progress; see: sampan replication status\n`);
+}
 
 const jobWord = { "<ID>": "the job ID" } as const;
 

@@ -384,11 +384,20 @@ test("a dry run says what it would do", async (context) => {
   });
   const check = await checker(context, {
     "POST /system/gc/schedule": started("/api/v2.0/system/gc"),
-    "GET /system/gc/12": ended({ freed_space: 2048, purged_manifests: 2 }),
+    "GET /system/gc/12": ended({
+      freed_space: 2048,
+      purged_manifests: 2,
+      untagged_manifests: 3,
+      trashed_manifests: 1,
+    }),
     "POST /system/purgeaudit/schedule": started("/api/v2.0/system/purgeaudit"),
     "GET /system/purgeaudit/12": ended({ purged_events: 7 }),
   });
-  await check("gc run --dry-run --wait", { out: "success: would free 2.0 KiB with 2 manifests\n" });
+  await check("gc run --dry-run --wait", {
+    out:
+      "success: would free 2.0 KiB with 2 manifests; " +
+      "would delete 3 untagged manifests, 1 of them into the recycle bin\n",
+  });
   await check("audit purge run --dry-run --wait", { out: "success: would delete 7\n" });
 });
 

@@ -8,5 +8,6 @@ export * as historyPoints from "./history/points.store.ts";
 export * as migrations from "./migrations/migration.store.ts";
 export * as migrationsRetired from "./migrations/retired-tables.store.ts";
 export * as storageScrub from "./storage/scrub/scrub.store.ts";
+export * as evictedNames from "./swarm-actions/evicted-names.store.ts";
 export * as swarmAgents from "./swarm-blocks/agents.store.ts";
 export * as swarmPublications from "./swarm-blocks/publication.store.ts";

@@ -24,7 +24,7 @@ export const { useText } = defineMessages(
     prunes: "Afterwards it deletes all backups there except the newest {{keep}}.",
     backUpElsewhere:
       "This registry has no schedule. If another registry of this installation has one, that " +
-      "backup starts, and deletes the backups that it does not keep.",
+      "backup starts, and deletes the backups that it does not keep. Its response can take 25 seconds.",
     backUpRequested: "The backup was requested",
     manual: "Manual backups",
     manualHint: "The results that this command has reported.",
@@ -51,7 +51,7 @@ export const { useText } = defineMessages(
     prunes: "完成后会删除该位置除最新 {{keep}} 个之外的所有备份。",
     backUpElsewhere:
       "此仓库未设置定时备份。" +
-      "如果同一部署中的其他仓库已设置，将启动该备份，并删除其不再保留的备份。",
+      "如果同一部署中的其他仓库已设置，将启动该备份，并删除其不再保留的备份。等待其响应最多需要 25 秒。",
     backUpRequested: "已请求备份",
     manual: "手动备份",
     manualHint: "以下命令上报的结果。",

@@ -21,7 +21,8 @@ export function EvictedTable({
   const { page, page_size } = list.query;
   const evicted = usePage("GET /system/p2p/evictions", { query: { page, page_size } });
   if (!evicted.data?.total) return null;
-  const readmit = (id: string) => onChange({ action: "readmit", node: id, name: id.slice(0, 12) });
+  const readmit = (id: string, name = id.slice(0, 12)) =>
+    onChange({ action: "readmit", node: id, name });
   return (
     <Section title={t("evictedNodes")} bare>
       <DataTable
@@ -29,6 +30,11 @@ export function EvictedTable({
         query={evicted}
         list={list}
         columns={[
+          {
+            title: common("name"),
+            width: "30%",
+            cell: ({ name }) => <span className="wrap-anywhere">{name ?? common("Unknown")}</span>,
+          },
           {
             title: t("nodeId"),
             cell: ({ id }) => (
@@ -40,8 +46,8 @@ export function EvictedTable({
           {
             title: common("actions"),
             align: "right",
-            cell: ({ id }) => (
-              <Button variant="default" size="xs" onClick={() => readmit(id)}>
+            cell: ({ id, name }) => (
+              <Button variant="default" size="xs" onClick={() => readmit(id, name)}>
                 {t("readmit")}
               </Button>
             ),

@@ -1,11 +1,11 @@
-// The executions of one policy, newest first.
+// The executions of one policy or of all, newest first.
 
 import { Anchor } from "@mantine/core";
 import type { ApiReplicationExecution, ApiReplicationPolicy } from "@sampan/registry/schema";
 import { History } from "lucide-react";
 import type { ReactNode } from "react";
 import { Link } from "react-router";
-import { usePage } from "../../api/queries.ts";
+import { useJson, usePage } from "../../api/queries.ts";
 import { type Column, DataTable } from "../../components/data-table.tsx";
 import { useListState } from "../../components/list-state.ts";
 import { Section } from "../../components/page.tsx";
@@ -16,23 +16,29 @@ import { ExecutionProgress, StatusFilter, StopButton } from "./execution-parts.t
 import { useText } from "./messages.ts";
 import { executionLink } from "./policy-summary.tsx";
 
-export function Executions({ policy }: { readonly policy: ApiReplicationPolicy }): ReactNode {
+export function Executions({ policy }: { readonly policy?: ApiReplicationPolicy }): ReactNode {
   const t = useText();
   const common = useCommonText();
-  const list = useListState({ defaultSort: "-id" });
+  const list = useListState({ defaultSort: "-id", prefix: policy ? "" : "replication_" });
   const status = list.get("status");
   const executions = usePage("GET /replication/executions", {
-    query: { ...list.query, policy_id: policy.id, status },
+    query: { ...list.query, policy_id: policy?.id, status },
     // An enabled policy can start at any time.
-    pollWhile: ({ rows }) => policy.enabled || rows.some((row) => isUnfinished(row.status)),
+    pollWhile: ({ rows }) =>
+      policy?.enabled !== false || rows.some((row) => isUnfinished(row.status)),
   });
   const columns: (Column<ApiReplicationExecution> | false)[] = [
     {
       title: t("execution"),
       sort: "id",
-      cell: ({ id }) => (
-        <Anchor component={Link} to={executionLink(policy.id, id)} fw={600}>
-          #{id}
+      cell: ({ id, policy_id }) => (
+        <Anchor
+          component={Link}
+          to={executionLink(policy_id, id)}
+          fw={600}
+          className="wrap-anywhere"
+        >
+          #{id} {!policy && <PolicyName id={policy_id} />}
         </Anchor>
       ),
     },
@@ -52,15 +58,16 @@ export function Executions({ policy }: { readonly policy: ApiReplicationPolicy }
       cell: (row) => <StopButton execution={row} size="compact-sm" />,
     },
   ];
+  const title = t(policy ? "executions" : "allExecutions");
   return (
     <Section
       bare
-      title={t("executions")}
+      title={title}
       description={t("executionsHint")}
       actions={<StatusFilter list={list} />}
     >
       <DataTable
-        label={t("executions")}
+        label={title}
         query={executions}
         list={list}
         columns={columns}
@@ -71,4 +78,8 @@ export function Executions({ policy }: { readonly policy: ApiReplicationPolicy }
       />
     </Section>
   );
+}
+
+function PolicyName({ id }: { readonly id: number }): ReactNode {
+  return useJson("GET /replication/policies/:policy", { params: { policy: id } }).data?.name;
 }

@@ -37,6 +37,7 @@ function Policy({ policy }: { readonly policy: ApiReplicationPolicy }): ReactNod
   });
   const status = statuses.data?.[0];
   const isWaiting = status?.state === "waiting_for_registry";
+  const waitingHint = status?.trigger === "event_based" ? "waitingHint" : "waitingRunHint";
   return (
     <>
       <PageHeader
@@ -52,7 +53,7 @@ function Policy({ policy }: { readonly policy: ApiReplicationPolicy }): ReactNod
           <Alert
             color={isWaiting ? "orange" : "red"}
             icon={<CircleAlert size={18} />}
-            title={t(isWaiting ? "waitingHint" : "lastError")}
+            title={t(isWaiting ? waitingHint : "lastError")}
             className="wrap-anywhere"
           >
             {status.last_error}

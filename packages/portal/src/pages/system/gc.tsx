@@ -34,11 +34,6 @@ export function GcPage(): ReactNode {
       void queryClient.invalidateQueries({ queryKey: [keyOf(endpoint)] }, { cancelRefetch: false });
   }, [changedAt]);
 
-  const freed = (job: ApiJobExecution): string => {
-    const { freed_space: bytes, dry_run } = parametersOf(job);
-    if (bytes === undefined) return "—";
-    return dry_run ? t("estimate", { value: format.bytes(bytes) }) : format.bytes(bytes);
-  };
   const count = (value: number | undefined): string =>
     value === undefined ? "—" : format.number(value);
   return (
@@ -90,12 +85,36 @@ export function GcPage(): ReactNode {
               visibleFrom: "md",
               cell: (job) => count(parametersOf(job).purged_manifests),
             },
-            { title: t("freed"), align: "right", cell: freed },
+            { title: t("freed"), align: "right", cell: (job) => <Freed job={job} /> },
           ]}
         />
         <ScrubSection />
       </Stack>
       {run && <GcRunDialog {...run} onClose={() => setRun(null)} />}
+    </>
+  );
+}
+
+/** Explains a run that deleted images and has freed nothing yet. */
+function Freed({ job }: { readonly job: ApiJobExecution }): ReactNode {
+  const t = useText();
+  const { bytes, number } = useFormats();
+  const { freed_space: freed, dry_run: isDryRun, ...rest } = parametersOf(job);
+  const { untagged_manifests: untagged, trashed_manifests: trashed, waiting_space: waiting } = rest;
+  if (freed === undefined) return "—";
+  const notes = [
+    waiting && t("freedLater", { size: bytes(waiting) }),
+    untagged && t(isDryRun ? "untaggedToDelete" : "untaggedDeleted", { number: number(untagged) }),
+    trashed && t("intoBin", { number: number(trashed) }),
+  ];
+  return (
+    <>
+      {isDryRun ? t("estimate", { value: bytes(freed) }) : bytes(freed)}
+      {notes.filter(Boolean).map((note) => (
+        <Text key={note} size="xs" c="dimmed" miw={110}>
+          {note}
+        </Text>
+      ))}
     </>
   );
 }

@@ -21,6 +21,8 @@ export const jobTypes = [
   "PURGE_AUDIT_LOG",
   "REPLICATION",
   "RESTORE",
+  "RETENTION",
+  "RETENTION_SWEEP",
   "SBOM",
   "SCAN_ALL",
   "SCAN_DATA_EXPORT",

@@ -1,4 +1,4 @@
-// The running jobs, and the recent jobs of every type, with their logs.
+// The running jobs, and the recent jobs of every type, with their logs. Replication has its own list.
 
 import { Anchor, NativeSelect, Stack, Text } from "@mantine/core";
 import type { ApiJob } from "@sampan/registry/schema";
@@ -14,9 +14,10 @@ import { Toolbar } from "../../components/toolbar.tsx";
 import { Duration, isUnfinished, StatusBadge, Time } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { artifactLink } from "../../links.ts";
+import { Executions } from "../replication/executions.tsx";
 import { JobsHeader } from "./headers.tsx";
 import { JobActions, jobTypeName, jobTypes, LogDialog, StopDialog } from "./job-parts.tsx";
-import { useText } from "./messages.ts";
+import { text, useText } from "./messages.ts";
 
 const path = "/jobservice/jobs/:job";
 const statuses = [
@@ -67,7 +68,7 @@ export function JobsPage(): ReactNode {
             }
             columns={[
               { title: t("id"), width: 80, visibleFrom: "sm", cell: (worker) => worker.job_id },
-              { title: t("job"), cell: (worker) => jobTypeName(worker.job_name ?? "") },
+              { title: t("job"), cell: (worker) => listedName(worker.job_name ?? "") },
               { title: t("workerPool"), visibleFrom: "md", cell: (worker) => worker.pool_id },
               { title: common("started"), cell: (worker) => <Time value={worker.start_at} /> },
               {
@@ -84,7 +85,7 @@ export function JobsPage(): ReactNode {
               aria-label={t("jobType")}
               data={[
                 { value: "", label: t("allTypes") },
-                ...jobTypes.map((value) => ({ value, label: t(value) })),
+                ...jobTypes.map((value) => ({ value, label: listedName(value) })),
               ]}
               value={filters.job_type}
               onChange={(event) => list.set({ type: event.currentTarget.value })}
@@ -134,6 +135,7 @@ export function JobsPage(): ReactNode {
             ]}
           />
         </Section>
+        <Executions />
       </Stack>
       <LogDialog path={path} isLive={isLive} />
       {stopping !== null && (
@@ -143,11 +145,16 @@ export function JobsPage(): ReactNode {
   );
 }
 
+/** The job of a replication only starts a scheduled execution. */
+function listedName(type: string): string {
+  return type === "REPLICATION" ? text("replicationStart") : jobTypeName(type);
+}
+
 function JobName({ job }: { job: ApiJob }): ReactNode {
   const { job_type, repository, digest, status_message } = job;
   return (
     <div className="wrap-anywhere">
-      {jobTypeName(job_type)}
+      {listedName(job_type)}
       {repository && digest && (
         <Text size="xs">
           <Anchor component={Link} to={artifactLink(repository, digest)}>

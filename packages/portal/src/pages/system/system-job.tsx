@@ -33,6 +33,9 @@ export type JobParameters = {
   readonly freed_space?: number;
   readonly purged_blobs?: number;
   readonly purged_manifests?: number;
+  readonly untagged_manifests?: number;
+  readonly trashed_manifests?: number;
+  readonly waiting_space?: number;
   readonly audit_retention_hour?: number;
   readonly include_event_types?: string;
   readonly purged_events?: number;

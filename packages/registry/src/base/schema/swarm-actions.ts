@@ -80,7 +80,7 @@ export type ApiSwarmJob = XStatic<typeof swarmJobSchema>;
 export const evictedNodeSchema = {
   type: "object",
   required: ["id"],
-  properties: { id: text },
+  properties: { id: text, name: text },
 } as const;
 
 export const evictionSchema = {

@@ -22,6 +22,7 @@ import {
   value,
 } from "../../base/meta/testing/meta-world.ts";
 import { changeConfiguration } from "../../base/settings/system/configuration.store.ts";
+import { turnOn } from "../../projects/undo/testing/restore-world.ts";
 import { commitBlob } from "../blobs/blob-links.ts";
 import { putManifest } from "../manifests/manifest-push.ts";
 import { deleteManifest, deleteTag } from "../manifests/manifest-removal.ts";
@@ -130,6 +131,17 @@ test("with a long one the job ends, and says what will go by itself", () =>
     assert.match(log, /\(14 bytes\) will be deleted automatically within 120 minutes/);
   }));
 
+test("a run counts the untagged manifests that it moves to the recycle bin", () =>
+  withCollection(10_000, async (world) => {
+    await turnOn(world.store);
+    await world.push(testImage("untagged"));
+    await world.pass(60);
+    const counts = { untagged_manifests: 1, trashed_manifests: 1, purged_manifests: 0 };
+    for (const dry_run of [true, false])
+      assert.partialDeepStrictEqual((await world.collect({ dry_run })).attributes, counts);
+    assert.deepEqual(await world.left(), []);
+  }));
+
 test("untagged images go, with their signatures; children, referrers, the young and the tagged stay", () =>
   withCollection(10_000, async (world) => {
     const tagged = testImage("tagged");
@@ -164,7 +176,12 @@ test("untagged images go, with their signatures; children, referrers, the young 
     assert.deepEqual(await world.left(), all);
     // `untagged` is in the other repository too: its blobs would stay.
     const blobs = [signatureOfIt, childOfGone, moved].flatMap((image) => image.blobs).length;
-    const expected = { purged_blobs: blobs, freed_space: blobs * blobBytes };
+    const expected = {
+      purged_blobs: blobs,
+      freed_space: blobs * blobBytes,
+      untagged_manifests: gone.length,
+      trashed_manifests: 0,
+    };
     assert.deepEqual(dry.attributes, { ...expected, purged_manifests: gone.length });
 
     const { attributes, log } = await world.collect({ ...wanted, dry_run: false });

@@ -4,6 +4,7 @@
 
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
+import type { RepositoryName } from "@sampan/oci/model";
 import {
   type Attributes,
   cutoffMs,
@@ -14,6 +15,7 @@ import {
 } from "../../base/index.ts";
 import { awaitInventory } from "../running/listening.job.ts";
 import { explainProtection, type Protection } from "../running/protection.store.ts";
+import { hasTrash } from "../trash/entries/capture.store.ts";
 import { listOldestEntries } from "../trash/entries/search.store.ts";
 import type { Collector, Freed } from "./collect.job.ts";
 import { garbageCollection } from "./collect.job.ts";
@@ -49,13 +51,16 @@ export function createGarbageCollection(
       const wanted = readParameters(parameters);
       const { deleteUntagged: untagged, dryRun } = wanted;
       log.info(`delete untagged images: ${untagged}, dry run: ${dryRun}`);
+      const deleted = new Map<RepositoryName, number>();
       const walk = {
         // A manifest pushed within the grace period may be about to be tagged.
         sinceMs: cutoffMs(env.clock, options.graceMs),
         actor: garbageCollection,
         cause: { type: "gc", executionId: context.execution } as const,
-        found: (manifest: Parameters<typeof manifestName>[0]) =>
-          log.info(`${dryRun ? "would delete" : "deleted"} untagged ${manifestName(manifest)}`),
+        found(manifest: Parameters<typeof manifestName>[0]) {
+          deleted.set(manifest.repository, (deleted.get(manifest.repository) ?? 0) + 1);
+          log.info(`${dryRun ? "would delete" : "deleted"} untagged ${manifestName(manifest)}`);
+        },
         spared(manifest: Parameters<typeof manifestName>[0], untilMs: number) {
           const until = new Date(untilMs).toISOString();
           log.warn(`untagged ${manifestName(manifest)} was restored and is kept until ${until}`);
@@ -70,6 +75,7 @@ export function createGarbageCollection(
       const walkDeps = { env, store: deps.store, signal };
       if (dryRun) {
         const estimate = untagged ? await estimateUntagged(walkDeps, walk) : nothing;
+        await reportUntagged(deps.store, context, deleted);
         report(context, await withWaiting(deps.store, estimate), dryRun);
         return;
       }
@@ -77,6 +83,7 @@ export function createGarbageCollection(
       if (await isReadOnly(deps.store))
         log.warn("the registry is in read-only mode; nothing is deleted");
       else if (untagged) await deleteUntagged(walkDeps, walk);
+      await reportUntagged(deps.store, context, deleted);
       await collect(env, deps, { graceMs: options.graceMs, signal });
       report(context, difference(deps.collector.freed, before), dryRun);
       await tellWaiting(deps.store, context, options.graceMs);
@@ -152,6 +159,22 @@ function report({ log, report }: JobContext, sum: Sum, dryRun: boolean): void {
   const verb = dryRun ? "would free" : "freed";
   log.info(`${verb} ${bytes} bytes: ${blobs} blobs and ${manifests} manifests`);
   report({ freed_space: bytes, purged_blobs: blobs, purged_manifests: manifests });
+}
+
+/** The counts of what was freed lack the manifests that wait in a recycle bin or for the grace period. */
+async function reportUntagged(
+  store: Store,
+  { report }: JobContext,
+  deleted: ReadonlyMap<RepositoryName, number>,
+): Promise<void> {
+  if (deleted.size === 0) return;
+  const counts = { untagged_manifests: 0, trashed_manifests: 0 };
+  for (const [repository, count] of deleted) {
+    counts.untagged_manifests += count;
+    if (await withSnapshot(store, (reader) => hasTrash(reader, repository)))
+      counts.trashed_manifests += count;
+  }
+  report(counts);
 }
 
 /** Reports what is still in its grace period, to explain a run that freed nothing. */

@@ -9,6 +9,7 @@ import {
   pagedReply,
   pageOf,
   pageQuery,
+  read,
   reply,
   route,
 } from "../../access/index.ts";
@@ -23,6 +24,7 @@ import {
   pathParams,
   swarmControlSchema,
 } from "../../base/index.ts";
+import { findNodeNames, recordEviction } from "./evicted-names.store.ts";
 import { changeEverywhere, type EvictionChange } from "./eviction.ts";
 import { type Supernodes, whyUnusable } from "./supernodes.ts";
 
@@ -96,9 +98,11 @@ export const swarmNodeRoutes = [
       query: { type: "object", required: ["page", "page_size"], properties: { page, page_size } },
       reply: arrayOf(evictedNodeSchema),
     },
-    async handle(_context, { query, url }, { supernodes }: SwarmNodeDeps) {
+    async handle(context, { query, url }, { supernodes }: SwarmNodeDeps) {
       const ids = new Set((await supernodes.survey()).flatMap(({ state }) => state?.evicted ?? []));
-      const body = pageOf([...ids].sort(), query).map((id) => ({ id }));
+      const shown = pageOf([...ids].sort(), query);
+      const names = await read(context, (reader) => findNodeNames(reader, shown));
+      const body = shown.map((id, at) => ({ id, name: names[at] }));
       return pagedReply(url, query, { total: ids.size, body });
     },
   }),
@@ -126,7 +130,7 @@ export const swarmNodeRoutes = [
 
 /** A change that no supernode confirmed may still take effect, so it gets a 200 and an audit entry. */
 async function changeEviction(
-  { env }: Context,
+  { env, store }: Context,
   { supernodes }: SwarmNodeDeps,
   { node, isEvicted }: EvictionChange,
 ): Promise<ApiReply<ApiEviction>> {
@@ -135,7 +139,8 @@ async function changeEviction(
   const surveyed = await supernodes.survey();
   if (surveyed.some(({ access }) => access === "all")) {
     const { nodeName, ...body } = await changeEverywhere(env.clock, surveyed, { node, isEvicted });
-    return { status: 200, body, audited: { name: nodeName } };
+    const name = await recordEviction(store, { node, isEvicted, name: nodeName });
+    return { status: 200, body, audited: { name } };
   }
   const [verb, flag] = isEvicted ? ["evict", ""] : ["readmit", "--undo "];
   const remedy = `run \`sampan swarm evict ${flag}${node}\` on a supernode's machine`;
