@@ -198,6 +198,8 @@ paths:
                       type: string
                     credential:
                       type: string
+                    details:
+                      type: string
                     id:
                       type: integer
                     op_time:
@@ -346,6 +348,8 @@ paths:
                     client_address:
                       type: string
                     credential:
+                      type: string
+                    details:
                       type: string
                     id:
                       type: integer
@@ -4626,6 +4630,8 @@ paths:
                       type: string
                     credential:
                       type: string
+                    details:
+                      type: string
                     id:
                       type: integer
                     op_time:
@@ -5528,6 +5534,8 @@ paths:
                     client_address:
                       type: string
                     credential:
+                      type: string
+                    details:
                       type: string
                     id:
                       type: integer
@@ -7575,6 +7583,13 @@ paths:
           schema:
             maxLength: 1024
             type: string
+        - in: query
+          name: tag
+          required: false
+          schema:
+            maxLength: 128
+            minLength: 1
+            type: string
       responses:
         2XX:
           description: Success.
@@ -9028,8 +9043,11 @@ paths:
                           type: string
                         source:
                           type: string
+                        source_name:
+                          type: string
                       required:
                         - source
+                        - source_name
                         - node
                         - name
                         - image
@@ -17492,6 +17510,75 @@ paths:
           description: Error.
       security:
         - password: []
+  /api/v2.0/retentions/{policy}/executions/{execution}/deletions:
+    get:
+      description: Requires project permission `tag-retention:read`.
+      operationId: sampanListRetentionDeletions
+      parameters:
+        - in: path
+          name: policy
+          required: true
+          schema:
+            type: integer
+        - in: path
+          name: execution
+          required: true
+          schema:
+            type: integer
+        - in: query
+          name: page
+          required: false
+          schema:
+            default: 1
+            type: integer
+        - in: query
+          name: page_size
+          required: false
+          schema:
+            default: 10
+            maximum: 100
+            type: integer
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                items:
+                  properties:
+                    complete:
+                      type: boolean
+                    items:
+                      items:
+                        properties:
+                          digest:
+                            type: string
+                          tags:
+                            type: string
+                        required:
+                          - digest
+                          - tags
+                        type: object
+                      type: array
+                    repository:
+                      type: string
+                    task_id:
+                      type: integer
+                  required:
+                    - task_id
+                    - repository
+                    - items
+                    - complete
+                  type: object
+                type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
   /api/v2.0/retentions/{policy}/executions/{execution}/tasks:
     get:
       description: Requires project permission `tag-retention:list`.
@@ -18780,8 +18867,11 @@ paths:
                           type: string
                         source:
                           type: string
+                        source_name:
+                          type: string
                       required:
                         - source
+                        - source_name
                         - node
                         - name
                         - image
@@ -19017,8 +19107,11 @@ paths:
                           type: string
                         source:
                           type: string
+                        source_name:
+                          type: string
                       required:
                         - source
+                        - source_name
                         - node
                         - name
                         - dropped
@@ -20314,6 +20407,8 @@ paths:
                         - nodes
                         - containers
                       type: object
+                    scanned_in:
+                      type: string
                     severity:
                       type: string
                     status:
@@ -20610,6 +20705,43 @@ paths:
           description: Error.
       security:
         - password: []
+  /api/v2.0/security/unscanned:
+    get:
+      description: Requires a login.
+      operationId: sampanCountUnscannedImages
+      parameters:
+        - in: query
+          name: project
+          required: false
+          schema:
+            maxLength: 255
+            type: string
+        - in: query
+          name: after
+          required: false
+          schema:
+            maxLength: 512
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  count:
+                    type: integer
+                required:
+                  - count
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
   /api/v2.0/security/vul:
     get:
       description: Requires system permission `security-hub:list`.
@@ -20692,6 +20824,8 @@ paths:
                         - nodes
                         - containers
                       type: object
+                    scanned_in:
+                      type: string
                     severity:
                       type: string
                     status:
@@ -24205,6 +24339,8 @@ paths:
                 items:
                   properties:
                     id:
+                      type: string
+                    name:
                       type: string
                   required:
                     - id
