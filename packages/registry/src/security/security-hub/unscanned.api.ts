@@ -1,12 +1,9 @@
 // Counts the images that a search for a vulnerability cannot examine, so that an empty result is not taken
 // for "none". It has the parameters and the cursor of the searches.
 
-import { setImmediate } from "node:timers/promises";
-import type { Reader } from "@sampan/kv/txn";
-import { ScanError } from "@sampan/scanner/model";
-import { read, route } from "../../access/index.ts";
-import { isGenerated, type ManifestOf } from "../../content/index.ts";
-import { projectManifests } from "./image-packages.ts";
+import { route } from "../../access/index.ts";
+import type { ManifestOf } from "../../content/index.ts";
+import { type ListedManifest, projectManifests, readImagePackages } from "./image-packages.ts";
 import {
   nextPageHeaders,
   pagedSearchParameters,
@@ -41,7 +38,7 @@ export const unscannedRoutes = [
           for await (const manifest of projectManifests(source, project.name, after)) {
             signal.throwIfAborted();
             if (!project.repositories.has(manifest.repository)) continue;
-            if (await read(context, (reader) => isUnscanned(reader, source, manifest))) count += 1;
+            if (await isUnscanned(source, manifest)) count += 1;
             if (clock.monotonic() >= deadlineMs) return respond(manifest);
           }
         }
@@ -51,19 +48,8 @@ export const unscannedRoutes = [
   }),
 ];
 
-async function isUnscanned(
-  reader: Reader,
-  { reports }: ScanSource,
-  manifest: ManifestOf,
-): Promise<boolean> {
-  await setImmediate();
-  if ((await reports.among(reader, [manifest])).length > 0) return false;
-  if (await isGenerated(reader, manifest)) return false;
-  try {
-    // The images of an index count on their own.
-    return (await reports.images(reader, manifest)).includes(manifest.digest);
-  } catch (error) {
-    if (error instanceof ScanError) return true;
-    throw error;
-  }
+async function isUnscanned(source: ScanSource, manifest: ListedManifest): Promise<boolean> {
+  return (
+    manifest.scanned === null && (await readImagePackages(source, manifest)).type === "not-scanned"
+  );
 }
