@@ -8,6 +8,24 @@ export function printJson(terminal: Terminal, value: unknown): void {
   terminal.out(`${jsonText(value, 2)}\n`);
 }
 
+export interface JsonList {
+  add(items: readonly unknown[]): void;
+  end(): void;
+}
+
+/** Prints in parts what `printJson` prints for the whole array. */
+export function openJsonList(terminal: Terminal): JsonList {
+  let isEmpty = true;
+  return {
+    add(items) {
+      if (items.length === 0) return;
+      terminal.out(`${isEmpty ? "[" : ","}${jsonText(items, 2).slice("[".length, -"\n]".length)}`);
+      isEmpty = false;
+    },
+    end: () => terminal.out(isEmpty ? "[]\n" : "\n]\n"),
+  };
+}
+
 export interface Table {
   /** May be called repeatedly. Columns never shrink between calls. */
   add(rows: readonly (readonly string[])[]): void;
@@ -15,13 +33,14 @@ export interface Table {
 
 /** Opens a table without borders, so that tools such as awk can process it. */
 export function openTable(terminal: Pick<Terminal, "out">, head: readonly string[]): Table {
-  const widths = head.map(cellsOf);
+  // The last column needs no padding, and may be long.
+  const widths = head.slice(0, -1).map(cellsOf);
   let pending: readonly string[] | null = head;
   return {
     add(rows) {
       const shown = rows.map((row) => row.map(printable));
       for (const row of shown) {
-        row.forEach((text, column) => {
+        row.slice(0, head.length - 1).forEach((text, column) => {
           widths[column] = Math.max(widths[column] ?? 0, cellsOf(text));
         });
       }
@@ -54,7 +73,8 @@ export function printFacts(
 
 function aligned(line: readonly string[], widths: readonly number[]): string {
   const padded = line.map((text, column) => {
-    return text + " ".repeat(Math.max(0, (widths[column] ?? 0) - cellsOf(text)));
+    const width = widths[column];
+    return width === undefined ? text : text + " ".repeat(Math.max(0, width - cellsOf(text)));
   });
   return padded.join(gap).trimEnd();
 }
@@ -73,7 +93,7 @@ function cellsOf(text: string): number {
 }
 
 /** Characters that control a terminal, break a line or reorder it. */
-const unsafe = /[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu;
+export const unsafe = /[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu;
 
 /** Replaces unsafe characters, including tabs and newlines, with U+FFFD. */
 export function printable(text: string): string {

@@ -10,6 +10,8 @@ export interface Terminal {
   readonly program?: string;
   /** Writes a result to standard output. */
   out(text: string): void;
+  /** Resolves when standard output's reader has caught up. Absent if `out` buffers nothing. */
+  flush?(): Promise<void>;
   /** Writes an error or progress message to standard error. */
   err(text: string): void;
   /** The same streams without escaping, for cursor movement and raw values; see output.ts. */

@@ -1,9 +1,10 @@
 // Converts keys and values to and from command-line text. A key is hexadecimal, or text in which
 // `\x00` is a byte and `\\` is a backslash. Values are not escaped, so that they can be piped.
 
+import { isUtf8 } from "node:buffer";
 import type { KeyRange } from "@sampan/kv/client";
 import { CommandFailure } from "../failure.ts";
-import { printable } from "../output.ts";
+import { unsafe } from "../output.ts";
 
 /** The inverse of `showBytes`. */
 export function parseBytes(text: string, { hex = false }: { readonly hex?: boolean }): Buffer {
@@ -11,20 +12,16 @@ export function parseBytes(text: string, { hex = false }: { readonly hex?: boole
     if (/^([0-9a-f]{2})*$/i.test(text)) return Buffer.from(text, "hex");
     throw new CommandFailure(`invalid hexadecimal ${text}: expected two digits for each byte`, 2);
   }
-  if (/(?:^|[^\\])(?:\\\\)*\\x(?![0-9a-f]{2})/i.test(text)) {
-    throw new CommandFailure(
-      `invalid key ${text}: \\x must be followed by two hexadecimal digits`,
-      2,
-    );
-  }
-  const parts = text.split(/(\\x[0-9a-f]{2}|\\\\)/i);
-  return Buffer.concat(
-    parts.map((part) => {
-      if (part === "\\\\") return Buffer.from("\\");
-      const isByte = /^\\x[0-9a-f]{2}$/i.test(part);
-      return isByte ? Buffer.from(part.slice(2), "hex") : Buffer.from(part);
-    }),
-  );
+  // Latin-1 has one character for each byte.
+  const unescaped = Buffer.from(text)
+    .toString("latin1")
+    .replace(/\\(?:\\|x([0-9a-f]{2})?)/gi, (sequence, digits?: string) => {
+      if (digits !== undefined) return String.fromCharCode(Number.parseInt(digits, 16));
+      if (sequence === "\\\\") return "\\";
+      const expected = "\\x must be followed by two hexadecimal digits";
+      throw new CommandFailure(`invalid key ${text}: ${expected}`, 2);
+    });
+  return Buffer.from(unescaped, "latin1");
 }
 
 /** Rejects the empty key, which stores do not allow and an unset shell variable produces. */
@@ -63,8 +60,7 @@ export function valueText(
 ): string | null {
   const bytes = Buffer.from(value.buffer, value.byteOffset, value.length);
   if (hex) return bytes.toString("hex");
-  const text = bytes.toString("utf8");
-  return Buffer.from(text).equals(bytes) ? text : null;
+  return isUtf8(bytes) ? bytes.toString("utf8") : null;
 }
 
 /** Returns the field of a value in JSON output: `value`, or `hex` if it is not text. */
@@ -76,24 +72,44 @@ export function valueJson(value: Uint8Array, format: { readonly hex?: boolean })
 export function showBytes(bytes: Uint8Array, { hex = false }: { readonly hex?: boolean }): string {
   const all = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   if (hex) return all.toString("hex");
-  let text = "";
-  for (let index = 0; index < all.length;) {
-    const letter = letterAt(all, index);
-    text += letter === null ? `\\x${all.toString("hex", index, index + 1)}` : escaped(letter);
-    index += letter === null ? 1 : Buffer.byteLength(letter);
+  return escapeBytes(all).replace(unsafe, (character) =>
+    Buffer.from(character).toString("hex").replace(/../g, "\\x$&"),
+  );
+}
+
+const backslash = 0x5c;
+const letterX = 0x78;
+const hexDigits = Buffer.from("0123456789abcdef");
+
+/** Escapes backslashes, ASCII controls and invalid UTF-8. Values are large, so this is a hot path. */
+function escapeBytes(bytes: Buffer): string {
+  const out = Buffer.allocUnsafe(bytes.length * 4);
+  let filled = 0;
+  for (let at = 0; at < bytes.length;) {
+    const byte = bytes[at] ?? 0;
+    const end = at + (byte >= 0x20 && byte < 0x7f ? 1 : sequenceLength(bytes, at));
+    if (end === at || byte === backslash) out[filled++] = backslash;
+    if (end === at) {
+      out[filled++] = letterX;
+      out[filled++] = hexDigits[byte >> 4] ?? 0;
+      out[filled++] = hexDigits[byte & 15] ?? 0;
+      at++;
+    }
+    while (at < end) out[filled++] = bytes[at++] ?? 0;
   }
-  return text;
+  return out.toString("utf8", 0, filled);
 }
 
-function escaped(letter: string): string {
-  return letter === "\\" ? "\\\\" : letter;
-}
-
-/** Returns the printable UTF-8 character that starts at `index`, or null. */
-function letterAt(bytes: Buffer, index: number): string | null {
-  const first = bytes[index] ?? 0;
-  const length = first < 0x80 ? 1 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
-  const part = bytes.subarray(index, index + length);
-  const letter = part.toString("utf8");
-  return Buffer.from(letter).equals(part) && printable(letter) === letter ? letter : null;
+/** Returns the length of the multibyte character at `at`, or 0 if there is none (RFC 3629, section 4). */
+function sequenceLength(bytes: Buffer, at: number): number {
+  const first = bytes[at] ?? 0;
+  if (first < 0xc2 || first > 0xf4) return 0;
+  const length = first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
+  if (at + length > bytes.length) return 0;
+  // The second byte rules out overlong forms, surrogates and code points above U+10FFFF.
+  const second = bytes[at + 1] ?? 0;
+  if (second < (first === 0xe0 ? 0xa0 : first === 0xf0 ? 0x90 : 0x80)) return 0;
+  if (second > (first === 0xed ? 0x9f : first === 0xf4 ? 0x8f : 0xbf)) return 0;
+  for (let next = at + 2; next < at + length; next++) if ((bytes[next] ?? 0) >> 6 !== 2) return 0;
+  return length;
 }

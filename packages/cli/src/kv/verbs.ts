@@ -3,7 +3,7 @@
 import { type Command, InvalidArgumentError } from "commander";
 import { CommandFailure } from "../failure.ts";
 import { numberOf } from "../input.ts";
-import { openTable, printJson, printTable } from "../output.ts";
+import { printJson, printTable } from "../output.ts";
 import type { Terminal } from "../terminal.ts";
 import {
   addKeyOptions,
@@ -13,6 +13,7 @@ import {
   withKeys,
   writeModeOf,
 } from "./cluster.ts";
+import { openEntryList } from "./entry-list.ts";
 import { type ReadOptions, staleOption, withReader } from "./stale.ts";
 import {
   parseBytes,
@@ -21,7 +22,6 @@ import {
   parseValue,
   type RangeOptions,
   showBytes,
-  valueJson,
   valueText,
 } from "./text.ts";
 import { addWatch } from "./watch.ts";
@@ -145,28 +145,21 @@ async function scan(
 ): Promise<void> {
   const { limit, reverse = false } = options;
   const range = parseRange(prefix, options);
-  const rows: { readonly key: string; readonly value: Uint8Array }[] = [];
+  const list = openEntryList(terminal, options);
+  let count = 0;
   await withClient(terminal, options, (client) =>
     withReader(client, options, async (keys) => {
       const pageEntries = Math.min(limit + 1, 256);
-      for await (const { key, value } of keys.scan(range, { reverse, pageEntries })) {
-        rows.push({ key: showBytes(key, options), value });
-        if (rows.length > limit) break;
+      for await (const entry of keys.scan(range, { reverse, pageEntries })) {
+        if (++count > limit) break;
+        await list.add(entry);
       }
     }),
   );
-  if (rows.splice(limit).length > 0) {
+  list.end();
+  if (count > limit) {
     terminal.err(`sampan: showing the first ${limit} keys; use --limit to show more\n`);
   }
-  if (options.json !== true) {
-    // Escape the value, so that each row takes one line.
-    const shown = rows.map(({ key, value }) => [key, showBytes(value, options)]);
-    return openTable(terminal, ["KEY", "VALUE"]).add(shown);
-  }
-  printJson(
-    terminal,
-    rows.map(({ key, value }) => ({ key, ...valueJson(value, options) })),
-  );
 }
 
 async function listRegions(terminal: Terminal, options: KeyOptions): Promise<void> {

@@ -54,6 +54,7 @@ async function watch(
         if (commit.changes.length > 0) print(commit);
         else if (!isLive) terminal.err("sampan: waiting for changes; stop with Ctrl-C\n");
         isLive ||= commit.changes.length === 0;
+        await terminal.flush?.();
       }
     } catch (error) {
       if (!(error instanceof RangeError)) throw error;
