@@ -61,6 +61,9 @@ contacted without TLS unless a certificate option is given. Without a
 cert-dir option, certificates are read from HOST[:PORT] in the certs.d
 directories of podman and Docker.
 
+Unless --jobs is 1, up to 16 further requests copy manifests and blobs of up
+to 4 MiB.
+
 Without --referrers, a registry that refuses signatures causes a warning, and
 the image is still copied. The signatures of an index do not apply to the image
 that --platform takes from it.

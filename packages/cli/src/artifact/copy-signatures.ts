@@ -2,7 +2,6 @@
 // registry that refuses them causes a warning, and the image is still copied.
 
 import { ok, type Result } from "@sampan/env";
-import { forEachConcurrently } from "@sampan/env/async";
 import {
   computeDigest,
   type Descriptor,
@@ -18,6 +17,7 @@ import {
   type CopyTarget,
   classifyError,
   copyArtifact,
+  forEachRequest,
   type PlannedManifest,
   type RemoteRepository,
   referrersTag,
@@ -36,7 +36,7 @@ interface Signature {
 
 export interface SignatureOptions {
   readonly source: RemoteRepository;
-  readonly target: Pick<CopyTarget, "repository" | "mountFrom" | "blobsAtOnce">;
+  readonly target: Pick<CopyTarget, "repository" | "mountFrom" | "blobsAtOnce" | "spareRequests">;
   readonly signal: AbortSignal;
 }
 
@@ -78,16 +78,23 @@ export class SignatureCopy {
   /** Runs before the manifests are pushed, so that the tag never points at an unsigned image. */
   async start({ manifests, root, requested }: CopyPlan): Promise<void> {
     const found: Signature[] = [];
-    const jobs = this.#options.target.blobsAtOnce;
-    await forEachConcurrently(manifests.toReversed(), jobs, async ({ digest }) => {
+    const { target } = this.#options;
+    await forEachRequest(target, manifests.toReversed(), async ({ digest }) => {
       if (found.length <= signaturesMax) found.push(...(await this.#find(digest)));
+      return ok(null);
     });
     if (found.length > signaturesMax)
       this.#warnings.add(`only ${signaturesMax} signatures were copied; use --referrers for all`);
-    // Two signatures may share a referrers tag, so they are copied one at a time.
-    for (const signature of found.slice(0, signaturesMax)) {
-      if (!(await this.#copy(signature)).ok) this.#refused.push(signature);
-    }
+    const bySubject = Map.groupBy(found.slice(0, signaturesMax), ({ subject }) => subject);
+    // The copies together must stay within the limits of one.
+    const blobsAtOnce = Math.max(Math.floor(target.blobsAtOnce / bySubject.size), 1);
+    await forEachRequest(target, [...bySubject.values()], async (signatures) => {
+      // They may share a referrers tag, so they are copied one at a time.
+      for (const signature of signatures) {
+        if (!(await this.#copy(signature, blobsAtOnce)).ok) this.#refused.push(signature);
+      }
+      return ok(null);
+    });
     if (requested === root.digest || found.some(({ subject }) => subject === root.digest)) return;
     if ((await this.#find(requested)).length === 0) return;
     this.#warnings.add(
@@ -99,7 +106,7 @@ export class SignatureCopy {
   /** Runs after the image is written, because some registries take a signature only then. */
   async finish(): Promise<SignatureReport> {
     for (const signature of this.#refused) {
-      const copied = await this.#copy(signature);
+      const copied = await this.#copy(signature, this.#options.target.blobsAtOnce);
       if (copied.ok) continue;
       this.#warnings.add(
         `cannot copy a signature of ${signature.subject}, so DST may deny it as unsigned: ` +
@@ -152,9 +159,12 @@ export class SignatureCopy {
     return ok(found);
   }
 
-  #copy({ subject, reference, descriptor }: Signature): Promise<Outcome<null>> {
+  #copy(
+    { subject, reference, descriptor }: Signature,
+    blobsAtOnce: number,
+  ): Promise<Outcome<unknown>> {
     const { source: repository, target, signal } = this.#options;
-    return attempt(async () => {
+    return attempt<unknown>(async () => {
       const held =
         descriptor === null ? await target.repository.getManifest(reference, signal) : null;
       if (held?.ok === false && held.error.code !== "not-found") return held;
@@ -168,7 +178,7 @@ export class SignatureCopy {
       };
       const copied = await copyArtifact(
         source,
-        { ...target, reference, existing: "replace" },
+        { ...target, blobsAtOnce, reference, existing: "replace" },
         silent,
       );
       if (!copied.ok) return copied;

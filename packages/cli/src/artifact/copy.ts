@@ -41,8 +41,8 @@ export interface CopyOptions {
   readonly json?: boolean;
 }
 
-/** Connections in addition to those of the blob transfers, for other requests. */
-const spareConnections = 2;
+/** Connections in addition to those of the transfers, as for tokens. */
+const otherConnections = 2;
 
 export async function copy(
   terminal: Terminal,
@@ -68,11 +68,13 @@ export async function copy(
   const dstCertDir = await checkCertDir("--dst-cert-dir", options.dstCertDir);
   const logins = await findLogins(terminal, { source, target }, options);
   const { createNodeEnv } = await import("@sampan/env/node");
-  const { copyArtifact, DeltaLink } = await import("@sampan/oci/remote");
+  const { copyArtifact, createSpareRequests, DeltaLink, spareRequestsMax } = await import(
+    "@sampan/oci/remote"
+  );
   const env = createNodeEnv({ service: "cli", log: { level: "error", format: "pretty" } });
   const signal = terminal.stopSignal(null);
   const progress = openProgress(env, terminal, options);
-  const connections = options.jobs + spareConnections;
+  const connections = options.jobs + spareRequestsMax + otherConnections;
   const from = await connect(env, {
     ...logins.source,
     connections,
@@ -100,6 +102,7 @@ export async function copy(
     repository: to.repository(target.repository),
     mountFrom: source.registry.host === target.registry.host ? source.repository : null,
     blobsAtOnce: options.jobs,
+    spareRequests: options.jobs > 1 ? createSpareRequests() : undefined,
   };
   const { SignatureCopy } = await import("./copy-signatures.ts");
   const signing = options.referrers

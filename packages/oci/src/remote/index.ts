@@ -15,6 +15,7 @@ export type { BlobOutcome, CopyObserver } from "./copy/copy-blobs.ts";
 export type { CopyFailure, FailureClass } from "./copy/copy-failure.ts";
 export { classifyError, classifyFailure } from "./copy/copy-failure.ts";
 export type { CopyPlan, CopySource, PlannedManifest } from "./copy/copy-plan.ts";
+export { createSpareRequests, forEachRequest, spareRequestsMax } from "./copy/copy-requests.ts";
 export type { CopyTarget } from "./copy/copy-target.ts";
 export { createMountCache, type MountCache } from "./copy/mount-cache.ts";
 export type { PlatformChoice } from "./copy/platform.ts";

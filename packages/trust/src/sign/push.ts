@@ -17,7 +17,7 @@ export async function pushSignature(
   subject: Digest,
   { manifest, blobs, annotations }: SignatureArtifact,
   signal: AbortSignal,
-): Promise<Result<null, RemoteFailure>> {
+): Promise<Result<unknown, RemoteFailure>> {
   for (const blob of blobs) {
     const pushed = await repository.pushBlob(blob.digest, bytesSource(blob.bytes), { signal });
     if (!pushed.ok) return pushed;

@@ -1,10 +1,9 @@
 // Transfers the blobs of a copy. A blob that the target has is skipped, one that another of its
 // repositories has is mounted, and any other is streamed from the source, as a delta if that is quicker.
 
-import { setMaxListeners } from "node:events";
 import type { Result } from "@sampan/env";
-import { err, IoError, ok, withAnySignal } from "@sampan/env";
-import { forEachConcurrently } from "@sampan/env/async";
+import { IoError, ok, withAnySignal } from "@sampan/env";
+import { Semaphore } from "@sampan/env/async";
 import type { Descriptor } from "../../model/index.ts";
 import { orWholeBlob } from "../deltas/receiving.ts";
 import { isDigestMismatch, isResumable } from "../distribution/push.ts";
@@ -12,6 +11,7 @@ import type { BlobSource } from "../distribution/uploads.ts";
 import type { RemoteFailure } from "../requests/failure.ts";
 import { copyDelta } from "./copy-delta.ts";
 import type { CopyPlan, CopySource } from "./copy-plan.ts";
+import { forEachRequest } from "./copy-requests.ts";
 import type { CopyTarget } from "./copy-target.ts";
 
 /** `present` means that the target already had the blob. */
@@ -44,7 +44,6 @@ interface CopiedBlob {
 
 /** A larger blob is hashed only by the target, which must verify every upload anyway. */
 const verifiedBytesMax = 4 * 1024 * 1024;
-const listenersPerBlob = 8;
 
 /** Copies blobs concurrently, largest first, so that the last to finish is a small one. */
 export function copyBlobs(
@@ -63,33 +62,39 @@ async function copyUntilFailure(
   failed: AbortController,
   either: AbortSignal,
 ): Promise<Result<BlobTally, RemoteFailure>> {
+  const { blobsAtOnce, chunkBytes, limiter } = copying.target;
   const queue = blobs.toSorted((a, b) => b.size - a.size);
-  // Each blob in flight has a request to both registries, and each request adds listeners.
-  setMaxListeners(copying.target.blobsAtOnce * listenersPerBlob, either);
   const tally = { copied: 0, mounted: 0, present: 0, bytes: 0, savedBytes: 0 };
-  let failure: RemoteFailure | null = null;
-  await forEachConcurrently(queue, copying.target.blobsAtOnce, async (blob) => {
-    if (failed.signal.aborted) return;
+  // Under a bandwidth limit, more transfers would only make each of them slower.
+  const limits = limiter === undefined ? copying.target : { blobsAtOnce };
+  // Only blobs that take a single request use the spare ones.
+  const large = new Semaphore(blobsAtOnce);
+  const transfer = (blob: Descriptor): ReturnType<typeof copyBlob> => {
+    const copy = () => copyBlob(copying, blob, either);
+    return isResumable(blob.size, chunkBytes) ? large.run(1, copy, { signal: either }) : copy();
+  };
+  const all = await forEachRequest(limits, queue, async (blob) => {
+    if (failed.signal.aborted) return ok(null);
     try {
-      const copied = await copyBlob(copying, blob, either);
+      const copied = await transfer(blob);
       if (!copied.ok) {
-        failure ??= copied.error;
         failed.abort();
-        return;
+        return copied;
       }
       const { outcome, savedBytes = 0 } = copied.value;
       tally[outcome] += 1;
       tally.savedBytes += savedBytes;
       if (outcome === "copied") tally.bytes += blob.size;
       copying.observer.finished(blob, outcome);
+      return copied;
     } catch (error) {
       // Only the first error matters; the others are caused by the abort.
-      if (failed.signal.aborted) return;
+      if (failed.signal.aborted) return ok(null);
       failed.abort();
       throw error;
     }
   });
-  return failure === null ? ok(tally) : err(failure);
+  return all.ok ? ok(tally) : all;
 }
 
 async function copyBlob(

@@ -11,9 +11,11 @@ import {
   listReferrers,
   type ManifestWrite,
   type Planned,
+  putInStages,
   putManifest,
 } from "./copy-manifests.ts";
 import { blobsOf, isAccessory, type PlannedManifest } from "./copy-plan.ts";
+import { forEachRequest } from "./copy-requests.ts";
 
 interface Restored {
   readonly manifests: readonly PlannedManifest[];
@@ -34,10 +36,8 @@ export async function restoreLost(
   if (lost.length === 0) return ok({ manifests, bytes: 0 });
   const tally = await copyBlobs(copying, blobsOf(manifests));
   if (!tally.ok) return tally;
-  for (const write of lost) {
-    const put = await putManifest(target, write, signal);
-    if (!put.ok) return put;
-  }
+  const put = await putInStages(target, lost, (write) => putManifest(target, write, signal));
+  if (!put.ok) return put;
   const subjects = [
     ...new Set(manifests.flatMap(({ manifest }) => manifest.subject?.digest ?? [])),
   ];
@@ -53,13 +53,15 @@ async function findLost(
     const head = await target.repository.headManifest(reference, source.signal);
     return !head.ok && head.error.code === "not-found";
   };
-  const lost: ManifestWrite[] = [];
-  for (const write of expected) {
-    if (!(await isMissing(write.reference))) continue;
+  const found = new Set<ManifestWrite>();
+  const checked = await forEachRequest(target, expected, async (write) => {
+    if (!(await isMissing(write.reference))) return ok(null);
     const current = isAccessory(write.planned) ? await isCurrent(source, write) : ok(true);
-    if (!current.ok) return current;
-    if (current.value) lost.push(write);
-  }
+    if (current.ok && current.value) found.add(write);
+    return current;
+  });
+  if (!checked.ok) return checked;
+  const lost = expected.filter((write) => found.has(write));
   if (lost.length === 0) return ok(lost);
   // A deletion after the push of the root stands.
   return ok((await isMissing({ type: "digest", digest: plan.root.digest })) ? [] : lost);

@@ -1,4 +1,4 @@
-// Finds the manifests of a copy that the target lacks, and pushes them in the plan's order.
+// Finds the manifests of a copy that the target lacks, and pushes each after those that it needs.
 
 import type { Result } from "@sampan/env";
 import { ok } from "@sampan/env";
@@ -14,7 +14,9 @@ import type { RemoteFailure } from "../requests/failure.ts";
 import { isSuperseded, type WriteState } from "../tag-versions.ts";
 import type { Copying } from "./copy-blobs.ts";
 import { type CopyFailure, failedAt } from "./copy-failure.ts";
+import { stagesOf } from "./copy-order.ts";
 import { type CopyPlan, type CopySource, isAccessory, type PlannedManifest } from "./copy-plan.ts";
+import { forEachRequest } from "./copy-requests.ts";
 import type { CopyTarget } from "./copy-target.ts";
 
 export type Planned = Copying & { readonly plan: CopyPlan };
@@ -65,21 +67,25 @@ export async function findWrites(
     plan.manifests.some(({ tag }) => tag !== null);
   const stored = countsOnTags ? await isStored(target, plan.root.digest, signal) : ok(false);
   const ifStored = stored.ok && stored.value;
-  const writes: ManifestWrite[] = [];
   const hasChildren = target.assumeChildren === true && !isAbsent(root.value);
   const children = hasChildren ? requiredManifests(plan.root.manifest) : [];
   const assumed = new Set(children.map(({ digest }) => digest));
-  for (const planned of plan.manifests) {
-    if (planned.tag === null && assumed.has(planned.digest)) continue;
-    const write = writeOf(target, plan, planned);
+  const candidates = plan.manifests
+    .filter(({ digest, tag }) => tag !== null || !assumed.has(digest))
+    .map((planned) => writeOf(target, plan, planned));
+  const needed = new Map<ManifestWrite, ManifestWrite>();
+  const compared = await forEachRequest(target, candidates, async (write) => {
+    const { planned } = write;
     const found = planned === plan.root ? root : await compare(target, write, signal);
     if (!found.ok) return found;
-    if (isAbsent(found.value)) writes.push(write);
+    if (isAbsent(found.value)) needed.set(write, write);
     // Only tags and the root are corrected: an untagged child or accessory is never listed by time.
     const isListed = planned === plan.root || planned.tag !== null;
-    if (found.value === "outdated" && isListed) writes.push({ ...write, isPresent: true });
-  }
-  return ok({ writes, ifStored });
+    if (found.value === "outdated" && isListed) needed.set(write, { ...write, isPresent: true });
+    return found;
+  });
+  if (!compared.ok) return compared;
+  return ok({ writes: candidates.flatMap((write) => needed.get(write) ?? []), ifStored });
 }
 
 const isAbsent = (found: Comparison): boolean => found === "missing" || found === "tombstone";
@@ -154,12 +160,13 @@ export async function putManifests(
   const { target, plan } = copying;
   const { signal } = copying.source;
   const outcomes = new Map<PlannedManifest, PartOutcome>();
-  for (const write of writes) {
-    if (write.planned === plan.root) continue;
+  const parts = writes.filter((write) => write.planned !== plan.root);
+  const pushed = await putInStages(target, parts, async (write) => {
     const put = await putPart(copying, write);
-    if (!put.ok) return put;
-    outcomes.set(write.planned, put.value);
-  }
+    if (put.ok) outcomes.set(write.planned, put.value);
+    return put;
+  });
+  if (!pushed.ok) return pushed;
   // The accessories are listed before the tag appears, so a signed image is never seen unsigned.
   const subject = plan.root.manifest.subject?.digest;
   const subjects = [...plan.referrers.keys()];
@@ -176,6 +183,19 @@ export async function putManifests(
   if (!added.ok) return added;
   const isChecked = root !== undefined && (target.existing ?? "rewrite") !== "rewrite";
   return ok({ isSuperseded: false, expected: isChecked ? expectedOf(target, plan, outcomes) : [] });
+}
+
+/** `writes` must be in the plan's order. */
+export async function putInStages(
+  target: CopyTarget,
+  writes: readonly ManifestWrite[],
+  put: (write: ManifestWrite) => Promise<Result<unknown, CopyFailure>>,
+): Promise<Result<null, CopyFailure>> {
+  for (const stage of stagesOf(writes)) {
+    const pushed = await forEachRequest(target, stage, put);
+    if (!pushed.ok) return pushed;
+  }
+  return ok(null);
 }
 
 function expectedOf(
@@ -260,14 +280,14 @@ export async function putManifest(
 
 /** Adds the subjects' planned referrers to their fallback tags, if the target needs those. */
 export async function listReferrers(
-  { repository }: CopyTarget,
+  target: CopyTarget,
   { plan, subjects }: { readonly plan: CopyPlan; readonly subjects: readonly Digest[] },
   signal: AbortSignal | undefined,
-): Promise<Result<null, RemoteFailure>> {
-  for (const subject of subjects) {
-    const descriptors = plan.referrers.get(subject) ?? [];
-    const listed = await updateReferrersTag(repository, subject, descriptors, signal);
-    if (!listed.ok) return listed;
-  }
-  return ok(null);
+): Promise<Result<unknown, RemoteFailure>> {
+  const update = (subject: Digest) =>
+    updateReferrersTag(target.repository, subject, plan.referrers.get(subject) ?? [], signal);
+  const [first, ...others] = subjects;
+  if (first === undefined) return ok(null);
+  const listed = await update(first);
+  return listed.ok && !listed.value.api ? await forEachRequest(target, others, update) : listed;
 }

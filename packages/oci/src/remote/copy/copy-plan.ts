@@ -1,5 +1,5 @@
-// Plans a copy: walks the source's manifests from the root down, including their referrers, and
-// lists the manifests and blobs to transfer.
+// Plans a copy: reads the source's manifests level by level from the root, including their referrers,
+// and lists the manifests and blobs to transfer.
 
 import type { Result } from "@sampan/env";
 import { err, IoError, ok } from "@sampan/env";
@@ -17,6 +17,7 @@ import { referrersTag } from "../distribution/referrers.ts";
 import type { BlobSource } from "../distribution/uploads.ts";
 import type { RemoteRepository } from "../remote.ts";
 import type { CopyFailure } from "./copy-failure.ts";
+import { forEachRequest, type RequestLimits } from "./copy-requests.ts";
 import type { PlatformChoice } from "./platform.ts";
 import {
   choosePlatform,
@@ -81,40 +82,76 @@ const cosignSuffixes = ["sig", "att", "sbom"] as const;
 /** A plan under construction. */
 interface Draft {
   readonly source: CopySource;
-  readonly manifests: PlannedManifest[];
-  readonly seen: Set<Digest>;
-  readonly referrers: Map<Digest, readonly Descriptor[]>;
+  readonly copied: ReadonlySet<Digest>;
+  /** The manifests that have been read. None of them is in `copied`, except perhaps the root. */
+  readonly manifests: Map<Digest, PlannedManifest>;
+  /** What the source lists as the referrers of each subject. Some of them may not exist. */
+  readonly listed: Map<Digest, readonly Descriptor[]>;
+  /** cosign's tags that the source has, with their manifests once those are read. */
+  readonly tagged: Map<Tag, PlannedManifest | null>;
   bytes: number;
 }
 
-export async function planCopy(source: CopySource): Promise<Result<CopyPlan, CopyFailure>> {
+/** A manifest to read. */
+type Link =
+  { readonly descriptor: Descriptor; readonly isRequired: boolean } | { readonly tag: Tag };
+
+export async function planCopy(
+  source: CopySource,
+  limits: RequestLimits,
+): Promise<Result<CopyPlan, CopyFailure>> {
   const draft: Draft = {
     source,
-    manifests: [],
-    seen: new Set(source.copiedChildren),
-    referrers: new Map(),
+    copied: new Set(source.copiedChildren),
+    manifests: new Map(),
+    listed: new Map(),
+    tagged: new Map(),
     bytes: 0,
   };
   const named = await readManifest(draft, source.reference);
   if (!named.ok) return named;
-  const root = await chooseRoot(draft, named.value);
-  if (!root.ok) return root;
-  draft.seen.add(root.value.digest);
-  const needed = await addNeeds(draft, root.value);
-  if (!needed.ok) return needed;
-  if (source.referrers) {
-    const added = await addReferrers(draft, root.value);
-    if (!added.ok) return added;
-    const { subject } = root.value.manifest;
-    if (subject !== null) draft.referrers.set(subject.digest, [referrerOf(root.value)]);
+  const chosen = await chooseRoot(draft, named.value);
+  if (!chosen.ok) return chosen;
+  const root = chosen.value;
+  draft.manifests.set(root.digest, root);
+  for (let level = [root]; level.length > 0;) {
+    const next = await readNextLevel(draft, level, limits);
+    if (!next.ok) return next;
+    level = next.value;
   }
-  draft.manifests.push(root.value);
-  return ok({
-    manifests: draft.manifests,
-    root: root.value,
-    requested: named.value.digest,
-    referrers: draft.referrers,
-  });
+  const referrers = new Map<Digest, readonly Descriptor[]>();
+  for (const [subject, listed] of draft.listed) {
+    const found = listed.filter(({ digest }) => isKnown(draft, digest));
+    if (found.length > 0) referrers.set(subject, found);
+  }
+  const { subject } = root.manifest;
+  if (source.referrers && subject !== null) referrers.set(subject.digest, [referrerOf(root)]);
+  return ok({ manifests: inOrder(draft, root), root, requested: named.value.digest, referrers });
+}
+
+/** Puts each manifest after its children and accessories. The order of the responses has no effect. */
+function inOrder(draft: Draft, root: PlannedManifest): PlannedManifest[] {
+  const ordered: PlannedManifest[] = [];
+  const visited = new Set<Digest>();
+  /** A digest is still to be visited, and a manifest is ready to be added. */
+  const stack: (Digest | PlannedManifest)[] = [root.digest];
+  for (let top = stack.pop(); top !== undefined; top = stack.pop()) {
+    if (typeof top !== "string") {
+      ordered.push(top);
+      continue;
+    }
+    const planned = draft.manifests.get(top);
+    if (planned === undefined || visited.has(top)) continue;
+    visited.add(top);
+    const needs = linksOf(draft, planned).flatMap((link) => {
+      if ("descriptor" in link) return [link.descriptor.digest];
+      const tagged = draft.tagged.get(link.tag);
+      // The tagged entry follows the untagged one, and therefore all its dependencies.
+      return tagged ? [tagged.digest, tagged] : [];
+    });
+    stack.push(planned, ...needs.reverse());
+  }
+  return ordered;
 }
 
 function referrerOf({ digest, content, manifest }: PlannedManifest): Descriptor {
@@ -136,10 +173,7 @@ async function readManifest(
   const { repository, signal } = draft.source;
   const content = await repository.getManifest(reference, signal);
   if (!content.ok) return content;
-  draft.bytes += content.value.bytes.length;
-  if (draft.bytes > manifestBytesSumMax) {
-    throw new IoError("too-large", `the manifests are larger than ${manifestBytesSumMax} bytes`);
-  }
+  countBytes(draft, content.value.bytes.length);
   const { digest, bytes, mediaType } = content.value;
   const manifest = parseManifest(bytes, mediaType);
   if (manifest.ok) {
@@ -147,6 +181,13 @@ async function readManifest(
   }
   const message = `${formatReference(reference)} at the source: ${manifest.error.message}`;
   return err({ code: "manifest-invalid", message });
+}
+
+function countBytes(draft: Draft, bytes: number): void {
+  draft.bytes += bytes;
+  if (draft.bytes > manifestBytesSumMax) {
+    throw new IoError("too-large", `the manifests are larger than ${manifestBytesSumMax} bytes`);
+  }
 }
 
 /** Returns the requested manifest or, for an index, its child for the requested platform. */
@@ -179,18 +220,71 @@ function platformMissing(
   return err({ code: "platform-missing", message });
 }
 
-/** Adds the children of `parent`, each after its own dependencies. */
-async function addNeeds(draft: Draft, parent: PlannedManifest): Promise<Result<null, CopyFailure>> {
-  for (const child of requiredManifests(parent.manifest)) {
-    // An index may list any content. Entries that are not manifests are copied as blobs.
-    if (!isManifestMediaType(child.mediaType) || draft.seen.has(child.digest)) continue;
-    const read = await readChild(draft, child);
-    if (!read.ok && read.error.code === "source-incomplete" && draft.source.sparse) continue;
-    if (!read.ok) return read;
-    const added = await add(draft, read.value);
-    if (!added.ok) return added;
+/** Reads the manifests to which those of `level` lead, and returns the new ones. */
+async function readNextLevel(
+  draft: Draft,
+  level: readonly PlannedManifest[],
+  limits: RequestLimits,
+): Promise<Result<PlannedManifest[], CopyFailure>> {
+  // Every level is searched, because a signature may itself be signed.
+  const lookups = draft.source.referrers
+    ? level.flatMap(({ digest }) => lookupsOf(draft, digest))
+    : [];
+  const found = await forEachRequest(limits, lookups, (lookUp) => lookUp());
+  if (!found.ok) return found;
+  const links = new Map<string, Link>();
+  for (const link of level.flatMap((planned) => linksOf(draft, planned))) {
+    if ("tag" in link) links.set(link.tag, link);
+    else if (!isKnown(draft, link.descriptor.digest))
+      links.set(`${link.descriptor.digest} ${link.isRequired}`, link);
   }
-  return ok(null);
+  const next: PlannedManifest[] = [];
+  const read = await forEachRequest(limits, [...links.values()], async (link) => {
+    const planned = await readLink(draft, link);
+    if (!planned.ok || planned.value === null || isKnown(draft, planned.value.digest))
+      return planned;
+    draft.manifests.set(planned.value.digest, planned.value);
+    next.push(planned.value);
+    if (draft.manifests.size + draft.copied.size <= manifestsMax) return planned;
+    throw new IoError("too-large", `the source references more than ${manifestsMax} manifests`);
+  });
+  return read.ok ? ok(next) : read;
+}
+
+function isKnown({ copied, manifests }: Draft, digest: Digest): boolean {
+  return manifests.has(digest) || copied.has(digest);
+}
+
+/** Returns the manifest's children, and the accessories that have been found. */
+function linksOf({ listed, source, tagged }: Draft, { digest, manifest }: PlannedManifest): Link[] {
+  // An index may list any content. Entries that are not manifests are copied as blobs.
+  const children = requiredManifests(manifest).filter(({ mediaType }) =>
+    isManifestMediaType(mediaType),
+  );
+  return [
+    ...children.map((descriptor) => ({ descriptor, isRequired: source.sparse !== true })),
+    // A fallback tag keeps listing a referrer after its deletion.
+    ...(listed.get(digest) ?? []).map((descriptor) => ({ descriptor, isRequired: false })),
+    ...cosignTagsOf(digest).flatMap((tag) => (tagged.has(tag) ? { tag } : [])),
+  ];
+}
+
+/** Returns null if the source lacks a manifest that the copy can do without. */
+async function readLink(
+  draft: Draft,
+  link: Link,
+): Promise<Result<PlannedManifest | null, CopyFailure>> {
+  if ("descriptor" in link) {
+    const read = await readChild(draft, link.descriptor);
+    return !read.ok && read.error.code === "source-incomplete" && !link.isRequired
+      ? ok(null)
+      : read;
+  }
+  const { tag } = link;
+  const read = await readManifest(draft, { type: "tag", tag });
+  if (!read.ok) return read.error.code === "not-found" ? ok(null) : read;
+  draft.tagged.set(tag, { ...read.value, tag });
+  return read;
 }
 
 async function readChild(
@@ -206,76 +300,31 @@ async function readChild(
   return err({ code: "manifest-invalid", message });
 }
 
-async function add(draft: Draft, planned: PlannedManifest): Promise<Result<null, CopyFailure>> {
-  if (draft.seen.has(planned.digest)) return ok(null);
-  draft.seen.add(planned.digest);
-  if (draft.seen.size > manifestsMax) {
-    throw new IoError("too-large", `the source references more than ${manifestsMax} manifests`);
-  }
-  const needed = await addNeeds(draft, planned);
-  if (!needed.ok) return needed;
-  if (draft.source.referrers) {
-    const referring = await addReferrers(draft, planned);
-    if (!referring.ok) return referring;
-  }
-  draft.manifests.push(planned);
-  return ok(null);
+type Lookup = () => Promise<Result<unknown, CopyFailure>>;
+
+/** Returns the requests that find the subject's accessories, and add them to the draft. */
+function lookupsOf(draft: Draft, subject: Digest): Lookup[] {
+  const { repository, signal, tags } = draft.source;
+  const listReferrers: Lookup = async () => {
+    const listed = await repository.listReferrers(subject, given(signal));
+    if (!listed.ok) return listed;
+    countBytes(draft, JSON.stringify(listed.value.descriptors).length);
+    draft.listed.set(subject, listed.value.descriptors);
+    return listed;
+  };
+  const findTag = async (tag: Tag): ReturnType<Lookup> => {
+    const head = await repository.headManifest({ type: "tag", tag }, signal);
+    if (head.ok) draft.tagged.set(tag, null);
+    return !head.ok && head.error.code === "not-found" ? ok(null) : head;
+  };
+  const candidates = cosignTagsOf(subject);
+  if (tags === undefined) return [listReferrers, ...candidates.map((tag) => () => findTag(tag))];
+  for (const tag of candidates) if (tags.has(tag)) draft.tagged.set(tag, null);
+  return [listReferrers];
 }
 
-/** Referrers are added recursively, because a signature may itself be signed. */
-async function addReferrers(
-  draft: Draft,
-  subject: PlannedManifest,
-): Promise<Result<null, CopyFailure>> {
-  const { repository, signal } = draft.source;
-  const [listed, tags] = await Promise.all([
-    repository.listReferrers(subject.digest, given(signal)),
-    findCosignTags(draft.source, subject.digest),
-  ]);
-  if (!listed.ok) return listed;
-  if (!tags.ok) return tags;
-  const found: Descriptor[] = [];
-  for (const item of listed.value.descriptors) {
-    if (!draft.seen.has(item.digest)) {
-      const read = await readChild(draft, item);
-      // A fallback tag keeps listing a referrer after its deletion.
-      if (!read.ok && read.error.code === "source-incomplete") continue;
-      if (!read.ok) return read;
-      const added = await add(draft, read.value);
-      if (!added.ok) return added;
-    }
-    found.push(item);
-  }
-  if (found.length > 0) draft.referrers.set(subject.digest, found);
-  return await addTagged(draft, tags.value);
-}
-
-async function findCosignTags(
-  { repository, tags, signal }: CopySource,
-  subject: Digest,
-): Promise<Result<Tag[], CopyFailure>> {
-  const candidates = cosignSuffixes.map((suffix) => `${referrersTag(subject)}.${suffix}` as Tag);
-  if (tags !== undefined) return ok(candidates.filter((tag) => tags.has(tag)));
-  const heads = await Promise.all(
-    candidates.map((tag) => repository.headManifest({ type: "tag", tag }, signal)),
-  );
-  for (const head of heads) {
-    if (!head.ok && head.error.code !== "not-found") return head;
-  }
-  return ok(candidates.filter((_, index) => heads[index]?.ok));
-}
-
-async function addTagged(draft: Draft, tags: readonly Tag[]): Promise<Result<null, CopyFailure>> {
-  for (const tag of tags) {
-    const read = await readManifest(draft, { type: "tag", tag });
-    if (!read.ok && read.error.code === "not-found") continue;
-    if (!read.ok) return read;
-    const added = await add(draft, read.value);
-    if (!added.ok) return added;
-    // The tagged entry follows the untagged one, and therefore all its dependencies.
-    draft.manifests.push({ ...read.value, tag });
-  }
-  return ok(null);
+function cosignTagsOf(subject: Digest): Tag[] {
+  return cosignSuffixes.map((suffix) => `${referrersTag(subject)}.${suffix}` as Tag);
 }
 
 export function isAccessory({ tag, manifest }: PlannedManifest): boolean {

@@ -6,16 +6,15 @@ import type { DeltaLink } from "../deltas/link.ts";
 import type { UploadSessionStore } from "../distribution/push.ts";
 import type { RemoteRepository } from "../remote.ts";
 import type { CopyPlan } from "./copy-plan.ts";
+import type { RequestLimits } from "./copy-requests.ts";
 import type { MountCandidates } from "./mount-cache.ts";
 
-export interface CopyTarget {
+export interface CopyTarget extends RequestLimits {
   readonly repository: RemoteRepository;
   /** Null pushes by digest only. A digest must match the copied manifest. */
   readonly reference: Reference | null;
   /** The source repository, if both are in the same registry. */
   readonly mountFrom: RepositoryName | null;
-  /** The number of concurrent blob transfers. Each uses a few hundred KiB of memory. */
-  readonly blobsAtOnce: number;
   /**
    * What to do if the target has the reference. `rewrite`, the default, pushes every manifest
    * without asking. `replace` moves a tag that has another digest, and `keep` leaves it alone. If

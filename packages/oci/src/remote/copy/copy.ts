@@ -37,7 +37,7 @@ export async function copyArtifact(
   target: CopyTarget,
   observer: CopyObserver,
 ): Promise<Result<CopyReport, CopyFailure>> {
-  const planned = await planCopy(source);
+  const planned = await planCopy(source, target);
   if (!planned.ok) return failedAt("source", planned.error);
   const plan = (await source.rewrite?.(planned.value)) ?? planned.value;
   const { root } = plan;

@@ -5,7 +5,7 @@ import { ok, type Result } from "@sampan/env";
 import { type Descriptor, type Digest, mediaTypes } from "../../model/index.ts";
 import type { RemoteRepository } from "../remote.ts";
 import type { RemoteFailure } from "../requests/failure.ts";
-import { referrersTag } from "./referrers.ts";
+import { type Referrers, referrersTag } from "./referrers.ts";
 
 /** Adds `descriptors` to the subject's referrers tag. Does nothing if the registry has the API. */
 export async function updateReferrersTag(
@@ -13,19 +13,20 @@ export async function updateReferrersTag(
   subject: Digest,
   descriptors: readonly Descriptor[],
   signal: AbortSignal | undefined,
-): Promise<Result<null, RemoteFailure>> {
+): Promise<Result<Pick<Referrers, "api">, RemoteFailure>> {
   const listed = await repository.listReferrers(subject, signal === undefined ? {} : { signal });
   if (!listed.ok) return listed;
-  if (listed.value.api) return ok(null);
+  const { api } = listed.value;
+  if (api) return ok({ api });
   const all = new Map(
     [...listed.value.descriptors, ...descriptors].map((item) => [item.digest, item]),
   );
   const known = new Set(listed.value.descriptors.map((item) => item.digest));
-  if (descriptors.every((item) => known.has(item.digest))) return ok(null);
+  if (descriptors.every((item) => known.has(item.digest))) return ok({ api });
   const tag = referrersTag(subject);
   const content = { mediaType: mediaTypes.ociIndex, bytes: indexOf([...all.values()]) };
   const put = await repository.putManifest({ type: "tag", tag }, content, signal);
-  return put.ok ? ok(null) : put;
+  return put.ok ? ok({ api }) : put;
 }
 
 function indexOf(descriptors: readonly Descriptor[]): Uint8Array {

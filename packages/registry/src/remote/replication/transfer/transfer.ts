@@ -10,6 +10,7 @@ import {
   type CopyObserver,
   copyArtifact,
   createMountCache,
+  createSpareRequests,
   type DeltaLink,
   type RemoteRepository,
 } from "@sampan/oci/remote";
@@ -121,6 +122,7 @@ export class Transfers {
   readonly #limiter: RateLimiter | null;
   readonly #owners: Owners;
   readonly #mounts = createMountCache();
+  readonly #spareRequests = createSpareRequests();
   readonly #locks = new Semaphore(Number.POSITIVE_INFINITY, { perKeyMax: 1 });
   readonly #slots = new Semaphore(transfersAtOnce);
   readonly #prepared = new BoundedCache<RepositoryName, true>({ max: preparedMax });
@@ -375,6 +377,7 @@ export class Transfers {
     return {
       mountFrom: null,
       blobsAtOnce,
+      spareRequests: this.#spareRequests,
       link: this.#deps.link,
       mounts: this.#mounts.forRepository(destination),
       sessions: uploadSessions(this.#deps, remote, destination),
@@ -415,11 +418,17 @@ export class Transfers {
     // One copy at a time fetches manifests. Otherwise a pull limit could end in the middle of every
     // index, and no run would make progress. Harbor and Sampan have no such limit.
     const releases: (() => void)[] = [];
-    const onPlanned = () => releases.pop()?.();
+    let turn: Promise<unknown> | null = null;
+    const onPlanned = () => {
+      turn = null;
+      releases.pop()?.();
+    };
     const beforeGet = async () => {
-      if (releases.length > 0 || remote.registry.type === "harbor") return;
-      await this.#manifestReads.acquire(1, { signal });
-      releases.push(() => this.#manifestReads.release());
+      if (remote.registry.type === "harbor") return;
+      turn ??= this.#manifestReads
+        .acquire(1, { signal })
+        .then(() => releases.push(() => this.#manifestReads.release()));
+      await turn;
     };
     let source = preferringLocal(sides.source(remote, item.repository), local, beforeGet);
     if (item.accessoryTags !== null) {
