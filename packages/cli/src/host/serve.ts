@@ -1,6 +1,12 @@
 // `sampan serve ROLE`: runs a single role, for service managers and containers.
 
-import { limitHeap, type SettingsTable, settings, withMemoryBudget } from "@sampan/server/config";
+import {
+  limitHeap,
+  planBudgetBytes,
+  type SettingsTable,
+  settings,
+  withMemoryBudget,
+} from "@sampan/server/config";
 import type { Command } from "commander";
 import { CommandFailure } from "../failure.ts";
 import { runAgentProcess } from "../node/agent-process.ts";
@@ -116,11 +122,13 @@ const supernodeSettings = {
   logFormat: settings.logFormat,
 } satisfies SettingsTable;
 
+const MiB = 1024 * 1024;
 /** By default, V8 lets the heap grow to four times its live size while all agents reconnect. */
-const supernodeHeap = { heapGrowthPercent: 50, semiSpaceBytes: 16 * 1024 * 1024 };
+const supernodeHeap = { heapGrowthPercent: 50, semiSpaceBytes: 16 * MiB };
 
 async function runSupernodeProcess(terminal: Terminal, options: SettingsOptions): Promise<void> {
-  limitHeap(supernodeHeap);
+  // The buffers of a few reads would otherwise cause a full collection of a small heap.
+  limitHeap({ ...supernodeHeap, growthBytesMin: Math.min(planBudgetBytes() / 4, 64 * MiB) });
   const { config, warnings } = await resolveSettings(terminal, options);
   const env = withMemoryBudget(await createProcessEnv(terminal, config, "supernode"));
   for (const warning of warnings) env.log.warn(warning);

@@ -129,8 +129,7 @@ export function createHttpClient(env: HttpEnv, options: HttpClientOptions): Http
   const secure = new https.Agent({ ...pool, ...tls });
   if (options.isBulk === true) {
     reuseReadBuffers(plain, 512 * 1024);
-    // TLS delivers one record at a time.
-    reuseReadBuffers(secure, 16 * 1024);
+    reuseReadBuffers(secure, 256 * 1024, true);
   }
   /** For an https:// proxy, whose certificate is always verified against the system's CAs. */
   const secureProxy = new https.Agent(pool);

@@ -19,7 +19,7 @@ export { readFileLayer } from "./file.ts";
 export { limitHeap, trimOnGrowth } from "./heap.ts";
 export { type Address, formatAddress } from "./kind.ts";
 export { type Environment, type Layer, readEnvironment, readFlags } from "./layer.ts";
-export { planMemory } from "./memory.ts";
+export { planBudgetBytes, planMemory } from "./memory.ts";
 export { withMemoryBudget } from "./memory-budget.ts";
 export type { ResolvedConfig } from "./resolved-config.ts";
 export { readRegistrySecrets, readSecretFile, withAzureAccount } from "./secret-file.ts";

@@ -34,6 +34,13 @@ test("a small heap may grow by the size of its buffers, up to a limit", () => {
   equal(growthPercent(plan, { ...load, heapBytes: 400 * MiB }), 100);
 });
 
+test("a small heap may grow by a least amount, whatever its buffers take", () => {
+  const plan = { heapGrowthPercent: 50, semiSpaceBytes: MiB, growthBytesMin: 60 * MiB };
+  const load = { collectionMs: 5, heapBytes: 20 * MiB, bufferBytes: 0 };
+  equal(growthPercent(plan, load), 300);
+  equal(growthPercent(plan, { ...load, heapBytes: 400 * MiB }), 50);
+});
+
 const situations = {
   "before the event loop runs": "",
   "after a thread has started": `

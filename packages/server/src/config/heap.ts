@@ -21,6 +21,8 @@ interface HeapLimits extends Pick<MemoryPlan, "heapGrowthPercent" | "semiSpaceBy
    * all the time. It may therefore grow by as much as its buffers take, up to this limit.
    */
   readonly bufferGrowthBytes?: number;
+  /** The heap may always grow by this much. It is for buffers that are too short-lived to be counted. */
+  readonly growthBytesMin?: number;
 }
 
 interface HeapLoad {
@@ -55,7 +57,7 @@ function adjustGrowth(): void {
 }
 
 function adjustToLoad(collections: readonly PerformanceEntry[]): void {
-  if (!limits?.starvedGrowthBytes && !limits?.bufferGrowthBytes) return;
+  if (!limits?.starvedGrowthBytes && !limits?.bufferGrowthBytes && !limits?.growthBytesMin) return;
   for (const { duration } of collections) meanCollectionMs += (duration - meanCollectionMs) / 8;
   const { used_heap_size: heapBytes, external_memory: bufferBytes } = getHeapStatistics();
   const percent = growthPercent(limits, { collectionMs: meanCollectionMs, heapBytes, bufferBytes });
@@ -66,6 +68,7 @@ function adjustToLoad(collections: readonly PerformanceEntry[]): void {
 export function growthPercent(plan: HeapLimits, load: HeapLoad): number {
   const { bufferGrowthBytes = 0, heapGrowthPercent, starvedGrowthBytes = 0 } = plan;
   const growthBytes = Math.max(
+    plan.growthBytesMin ?? 0,
     load.collectionMs > starvedCollectionMs ? starvedGrowthBytes : 0,
     Math.min(load.bufferBytes, bufferGrowthBytes),
   );

@@ -1,4 +1,4 @@
-import { equal, ok } from "node:assert/strict";
+import { equal, ok, rejects } from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import http from "node:http";
@@ -24,6 +24,10 @@ for (const scheme of ["http", "https"]) {
       if (url === "/close") {
         response.setHeader("connection", "close").removeHeader("transfer-encoding");
       }
+      if (url === "/cut") {
+        response.write("start", () => response.destroy());
+        return;
+      }
       response.write(content);
       response.end();
     });
@@ -41,7 +45,16 @@ for (const scheme of ["http", "https"]) {
       const chunks: Uint8Array[] = [];
       for await (const chunk of response.stream()) chunks.push(await setImmediate(chunk));
       ok(Buffer.concat(chunks).equals(content), framing);
+      ok(
+        chunks.some(({ length }) => length > 16 * 1024),
+        "TLS records are joined",
+      );
     }
     equal(connections, 1);
+    // The bytes that arrive together with the end of the connection are not lost.
+    const url = new URL(`${scheme}://127.0.0.1:${port}/cut`);
+    const response = await client.send({ method: "GET", url, headers: {}, repeatable: false });
+    equal(response.status, 200);
+    await rejects(response.bytes(100), { code: "interrupted" });
   });
 }

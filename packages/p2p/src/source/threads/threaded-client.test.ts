@@ -20,7 +20,7 @@ import {
 } from "./threaded-client.ts";
 
 const content = Buffer.alloc(3_000_000, randomBytes(100_003));
-const headers = { range: `bytes=0-${startBytesMin - 1}` };
+const headers = { range: `bytes=0-${startBytesMin.plain - 1}` };
 
 const routes: Record<string, RequestListener> = {
   "/whole": (_, response) => response.setHeader("X-Twice", ["a", "b"]).end(content),
@@ -57,10 +57,22 @@ async function setUp(t: TestContext, options: Partial<HttpClientOptions> = {}) {
   return { server, port, budget, workers, get, download, pass };
 }
 
+test("with TLS, a shorter range starts a thread", async (t) => {
+  const { port, workers, get } = await setUp(t);
+  for (const first of [1, 0]) {
+    const range = `bytes=${first}-${startBytesMin.tls - 1}`;
+    // The server has no TLS, which only the connection finds out.
+    await rejects(get(`https://127.0.0.1:${port}/`, { headers: { range } }), {
+      code: "unreachable",
+    });
+    equal(workers.length, 1 - first);
+  }
+});
+
 test("only a large range starts a thread, which ends when it is idle", async (t) => {
   const { budget, workers, get, download, pass } = await setUp(t);
   await download({ headers: {} });
-  await download({ headers: { range: `bytes=1-${startBytesMin - 1}` } });
+  await download({ headers: { range: `bytes=1-${startBytesMin.plain - 1}` } });
   equal(workers.length, 0);
   await download();
   const response = await get("/whole");

@@ -17,8 +17,11 @@ import { runBytesMax } from "../../core/runs.ts";
 import { DownloadThread } from "./thread.ts";
 
 const MiB = 1024 * 1024;
-/** A shorter download takes less CPU time than the start of a thread. */
-export const startBytesMin = 32 * MiB;
+/**
+ * A shorter download takes less CPU time than the start of a thread. Without TLS, a thread saves the main
+ * thread only a read and a copy.
+ */
+export const startBytesMin = { tls: 32 * MiB, plain: 256 * MiB };
 /** A download of this size uses a thread that is already running. */
 const joinBytesMin = 4 * MiB;
 /** The limit for each thread. */
@@ -83,7 +86,7 @@ class ThreadedClient implements HttpClient {
   async send(request: HttpRequest): Promise<HttpResponse> {
     const bytes = this.#expectedBytes(request);
     const memory = bytes < joinBytesMin ? null : memoryBudget(this.#env).tryTake(requestBytes);
-    const running = memory && this.#choose(bytes);
+    const running = memory && this.#choose(bytes, request.url);
     if (memory === null || running === null) {
       memory?.release();
       return await this.#local.send(request);
@@ -119,11 +122,12 @@ class ThreadedClient implements HttpClient {
   }
 
   /** Prefers an idle thread, then a new one, then the least busy one. */
-  #choose(bytes: number): Running | null {
+  #choose(bytes: number, { protocol }: URL): Running | null {
     const [least = null] = [...this.#running]
       .filter(({ thread }) => thread.requests < requestsMax)
       .sort((a, b) => a.thread.requests - b.thread.requests);
-    if (least?.thread.requests === 0 || bytes < startBytesMin) return least;
+    const isShort = bytes < startBytesMin[protocol === "https:" ? "tls" : "plain"];
+    if (least?.thread.requests === 0 || isShort) return least;
     return this.#start() ?? least;
   }
 
