@@ -16,6 +16,8 @@ export const deltasHeader = "sampan-deltas";
 export const deltaFormat = "1";
 
 export const deltaBasesMax = 8;
+/** The limit on a response that lists them. */
+export const deltaBasesBytesMax = 16 * 1024;
 /** A request waits no longer than this, so that no proxy takes it for a stalled one. */
 export const deltaWaitMsMax = 20_000;
 /** Nobody waits for the delta of layers whose starts have less than this share in common. */

@@ -21,6 +21,7 @@ export {
 export {
   type DeltaBase,
   type DeltaBases,
+  deltaBasesBytesMax,
   deltaBasesMax,
   deltaBasesPath,
   deltaFormat,

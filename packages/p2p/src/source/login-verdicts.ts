@@ -73,9 +73,9 @@ export function withLoginVerdicts(clock: Clock, source: Source, grants: LoginGra
 
   return {
     ...source,
-    find: (wanted, signal) => {
+    find: (wanted, signal, wholeBytes) => {
       const probe = () => source.find({ ...wanted, credential: "" }, signal);
-      return observe(wanted, () => source.find(wanted, signal), probe);
+      return observe(wanted, () => source.find(wanted, signal, wholeBytes), probe);
     },
     manifest: (wanted, signal) => {
       const { pulledAgoMs: _, ...uncounted } = wanted;

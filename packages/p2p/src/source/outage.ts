@@ -216,15 +216,18 @@ export function withPublicContent(
   const checked = (signal: AbortSignal): CheckedRecords => {
     return { ...records, probe: (request) => source.manifest(request, signal) };
   };
+  const contentOf = (wanted: BlobRequest): Uint8Array | null | undefined =>
+    publicContent.findBlob(wanted, anyRecord)?.content ??
+    privateContent?.authorizedBlob(wanted)?.content;
   return {
     ...withProofs(source, records),
     manifest: (wanted, signal) => {
       if (wanted.isProbe) return source.manifest(wanted, signal);
       return recordedManifest(checked(signal), wanted, (one) => source.manifest(one, signal));
     },
-    find: (wanted, signal) => {
+    find: (wanted, signal, wholeBytes) => {
       return recordedBlob(checked(signal), wanted, {
-        ask: (one) => source.find(one, signal),
+        ask: (one) => source.find(one, signal, contentOf(one) ? undefined : wholeBytes),
         recall: ({ bytes, proved }) =>
           proved || bytes <= inlineBytesMax ? { bytes, ranges: true, isRecalled: true } : null,
       });
@@ -234,9 +237,7 @@ export function withPublicContent(
     },
     read: async (wanted, range, signal) => {
       const { start, end } = range;
-      const content =
-        publicContent.findBlob(wanted, anyRecord)?.content ??
-        privateContent?.authorizedBlob(wanted)?.content;
+      const content = contentOf(wanted);
       if (content && end <= content.length) return ok(once(content.subarray(start, end)));
       const read = await source.read(wanted, range, signal);
       const isSmall = start === 0 && end <= inlineBytesMax;

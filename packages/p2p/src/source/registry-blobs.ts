@@ -36,15 +36,9 @@ export async function find(
   wanted: BlobRequest,
   signal: AbortSignal,
 ): Promise<SourceResponse<FoundBlob>> {
-  const request = { of: wanted, path: blobPath(wanted), headers: { range: "bytes=0-0" }, signal };
-  let offer = {};
-  // A registry that redirects to its object store has the header on the redirect.
-  const onResponse = (response: HttpResponse): void => {
-    if (response.header(pieceHashesHeader) === "sha256") offer = { hasPieceHashes: true };
-  };
-  const asked = await ask({ ...request, method: "GET", onResponse });
+  const asked = await askForRange(ask, { wanted, range: { start: 0, end: 1 }, signal });
   if (!asked.ok) return asked;
-  const response = asked.value;
+  const { offer, response } = asked.value;
   const range = response.header("content-range") ?? "";
   if (response.status === 206) {
     response.discard();
@@ -71,6 +65,26 @@ export async function find(
   return size.ok ? ok({ bytes: size.value, ranges: false }) : size;
 }
 
+interface RangeResponse {
+  readonly response: HttpResponse;
+  readonly offer: Pick<FoundBlob, "hasPieceHashes">;
+}
+
+export async function askForRange(
+  ask: Ask,
+  { wanted, range, signal }: Reading,
+): Promise<SourceResponse<RangeResponse>> {
+  const headers = { range: `bytes=${range.start}-${range.end - 1}` };
+  const request = { of: wanted, path: blobPath(wanted), headers, signal };
+  let offer = {};
+  // A registry that redirects to its object store has the header on the redirect.
+  const onResponse = (response: HttpResponse): void => {
+    if (response.header(pieceHashesHeader) === "sha256") offer = { hasPieceHashes: true };
+  };
+  const asked = await ask({ ...request, method: "GET", onResponse });
+  return asked.ok ? ok({ response: asked.value, offer }) : asked;
+}
+
 interface PartialResponse extends Omit<Reading, "range"> {
   readonly response: HttpResponse;
   /** The size of the whole, according to the response. */
@@ -80,10 +94,21 @@ interface PartialResponse extends Omit<Reading, "range"> {
 /** A web server also serves ranges of its maintenance page. */
 function mayBePage(
   measured: BoundedCache<string, number>,
-  { wanted, response, bytes }: PartialResponse,
+  { wanted, response, bytes }: Omit<PartialResponse, "signal">,
 ): boolean {
   if (!hasPageMediaType(response) || namesDigest(response, wanted.digest)) return false;
   return bytes !== null && bytes <= webPageBytesMax && measured.get(measuredKey(wanted)) !== bytes;
+}
+
+/** Returns true if the response is a range with all of a blob of this size, and cannot be a page. */
+export function isExactly(
+  measured: BoundedCache<string, number>,
+  part: Omit<PartialResponse, "signal">,
+): boolean {
+  const given = parseContentRange(part.response.header("content-range") ?? "");
+  if (part.response.status !== 206 || !given.ok || mayBePage(measured, part)) return false;
+  const { start, end, size } = given.value;
+  return start === 0 && end === part.bytes && size === part.bytes;
 }
 
 /** If the response may be part of a page, reads the blob once to compare the sizes. */
@@ -156,7 +181,7 @@ async function measure(body: AsyncIterable<Uint8Array>, wanted: BlobRequest): Pr
   throw protocol(wanted, `the blob has digest ${digest}, expected ${wanted.digest}`);
 }
 
-interface Reading {
+export interface Reading {
   readonly wanted: BlobRequest;
   readonly range: { readonly start: number; readonly end: number };
   readonly signal: AbortSignal;
@@ -165,14 +190,21 @@ interface Reading {
 export async function read(
   ask: Ask,
   measured: BoundedCache<string, number>,
+  reading: Reading,
+): Promise<SourceResponse<AsyncIterable<Uint8Array>>> {
+  if (reading.range.start === reading.range.end) return ok(nothing());
+  const asked = await askForRange(ask, reading);
+  return asked.ok ? await bodyOf(ask, measured, reading, asked.value.response) : asked;
+}
+
+/** Returns the requested range from the registry's response. */
+export async function bodyOf(
+  ask: Ask,
+  measured: BoundedCache<string, number>,
   { wanted, range, signal }: Reading,
+  response: HttpResponse,
 ): Promise<SourceResponse<AsyncIterable<Uint8Array>>> {
   const { start, end } = range;
-  if (start === end) return ok(nothing());
-  const headers = { range: `bytes=${start}-${end - 1}` };
-  const asked = await ask({ method: "GET", of: wanted, path: blobPath(wanted), headers, signal });
-  if (!asked.ok) return asked;
-  const response = asked.value;
   if (response.status !== 206) {
     const whole = await readWholeBlob(response, wanted);
     if (!whole.ok) return whole;

@@ -1,7 +1,13 @@
-// Reads a delta from a Sampan registry, with the client's own credential like any other read.
+// Reads a delta and its possible bases from a Sampan registry, with the client's own credential.
 
 import { err } from "@sampan/env";
-import { deltaPath } from "@sampan/oci/model";
+import {
+  type Digest,
+  deltaBasesBytesMax,
+  deltaBasesPath,
+  deltaPath,
+  parseDeltaBases,
+} from "@sampan/oci/model";
 import { pollDelta } from "@sampan/oci/remote";
 import type { BlobRequest } from "../wire/messages.ts";
 import type { Ask } from "./registry-responses.ts";
@@ -9,6 +15,26 @@ import type { DeltaRequest, FoundDelta } from "./source.ts";
 
 /** A longer silence would count as a stall, and then as an outage of the registry. */
 const requestWaitMsMax = 4_000;
+
+export async function listBases(
+  ask: Ask,
+  wanted: BlobRequest,
+  signal: AbortSignal,
+): Promise<Digest[]> {
+  const asked = await ask({
+    method: "GET",
+    of: wanted,
+    path: deltaBasesPath(wanted.digest),
+    signal,
+  });
+  if (!asked.ok) return [];
+  if (asked.value.status !== 200) {
+    asked.value.discard();
+    return [];
+  }
+  const found = parseDeltaBases(await asked.value.bytes(deltaBasesBytesMax));
+  return found?.bases.map(({ digest }) => digest) ?? [];
+}
 
 export async function readDelta(
   ask: Ask,

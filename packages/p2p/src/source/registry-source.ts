@@ -32,13 +32,14 @@ import {
   withAnnouncedWaits,
 } from "@sampan/oci/remote";
 import { withCircuitBreaker } from "./circuit-breaker.ts";
+import { EarlyReads } from "./early-reads.ts";
 import { isForbiddenAddress } from "./forbidden-addresses.ts";
 import { statusAndWait } from "./http-refusal.ts";
 import { withPatience } from "./patience.ts";
 import { readReferrersPage, referrersQueryOf } from "./referrers.ts";
 import { isDefinite, isLoginRequired, type SourceResponse, sourceFailure } from "./refusals.ts";
-import { blobPath, find, read, readPieceHashes } from "./registry-blobs.ts";
-import { readDelta } from "./registry-deltas.ts";
+import { blobPath, readPieceHashes } from "./registry-blobs.ts";
+import { listBases, readDelta } from "./registry-deltas.ts";
 import {
   isDockerHub,
   isListed,
@@ -185,9 +186,11 @@ export function createRegistrySource(env: Env, options: RegistrySourceOptions): 
       return err(sourceFailure("declined", 502, message));
     });
 
+  const reads = new EarlyReads(env.clock, ask, measured);
   return {
-    find: (wanted, signal) => find(ask, measured, wanted, signal),
-    read: (wanted, range, signal) => read(ask, measured, { wanted, range, signal }),
+    find: (wanted, signal, wholeBytes) => reads.find(wanted, signal, wholeBytes),
+    read: (wanted, range, signal) => reads.read({ wanted, range, signal }),
+    listBases: (wanted, signal) => listBases(ask, wanted, signal),
     pieceHashes: (wanted, request, signal) => readPieceHashes(ask, wanted, request, signal),
     readDelta: (wanted, request, signal) => readDelta(ask, wanted, request, signal),
     isDelayed: (wanted) => {
@@ -226,7 +229,10 @@ export function createRegistrySource(env: Env, options: RegistrySourceOptions): 
       if (asked.value.status !== 200) return err(await readRefusal(asked.value));
       return await readReferrersPage(asked.value, wanted);
     },
-    close: () => http.close(),
+    close: () => {
+      reads.close();
+      http.close();
+    },
   };
 }
 

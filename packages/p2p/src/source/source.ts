@@ -136,8 +136,15 @@ export interface FoundReferrers {
 
 /** Methods throw IoError `unreachable`, `stalled` or `interrupted` on a network failure. */
 export interface Source {
-  /** Checks whether this client may read the blob. The result is never cached. */
-  find(wanted: BlobRequest, signal: AbortSignal): Promise<Result<FoundBlob, Refusal>>;
+  /**
+   * Checks whether this client may read the blob. The result is never cached. `wholeBytes` announces a read
+   * of the whole blob, of that size, which may then share the request. It does not change the result.
+   */
+  find(
+    wanted: BlobRequest,
+    signal: AbortSignal,
+    wholeBytes?: number,
+  ): Promise<Result<FoundBlob, Refusal>>;
   /**
    * Streams bytes [start, end) in chunks of any size. Throws `protocol` if the source returns a
    * different range. Leaving the stream early closes the connection.
@@ -156,6 +163,8 @@ export interface Source {
     request: PieceHashesRequest,
     signal: AbortSignal,
   ): Promise<Uint8Array | "pending" | null>;
+  /** Returns the layers from which the registry would make a delta of the blob, the best first. */
+  listBases?(wanted: BlobRequest, signal: AbortSignal): Promise<Digest[]>;
   /** Returns null if the registry has no delta of the blob for this client in time. */
   readDelta?(
     wanted: BlobRequest,

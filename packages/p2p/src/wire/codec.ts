@@ -145,7 +145,7 @@ const forms: Forms<ControlMessage> = {
     ),
   }),
 
-  find: form(20, blobFields),
+  find: form(20, { ...blobFields, expectedBytes: trailing(u48) }),
   "find-part": form(28, blobFields),
   "find-size": form(18, blobFields),
   found: form(21, { request, bytes: u48, ticket, content: bytes(inlineBytesMax) }),

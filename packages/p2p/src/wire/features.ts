@@ -23,6 +23,8 @@ const firstVersions = {
   "stopped-preheats": 7,
   /** `find-file` asks for the content of a small file, and `file-found` has it. */
   "small-files": 7,
+  /** `find` has the size that the image's manifest gives. */
+  "expected-size": 7,
 } as const;
 
 /** The compression formats for pieces, best first. A node of release 0.6.0 may have only Brotli. */

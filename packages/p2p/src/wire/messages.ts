@@ -162,7 +162,12 @@ export type Message =
   // Requests from an agent to a supernode, and their responses.
   /** Precedes a request, with its W3C trace context. */
   | { readonly type: "trace"; readonly request: RequestNumber; readonly traceparent: string }
-  | ({ readonly type: "find"; readonly request: RequestNumber } & BlobFields)
+  | ({
+      readonly type: "find";
+      readonly request: RequestNumber;
+      /** The size according to a manifest. It is only a hint. Requires the feature `expected-size`. */
+      readonly expectedBytes?: number | undefined;
+    } & BlobFields)
   /** Like `find`, but nothing is read until a `want`. */
   | ({ readonly type: "find-part"; readonly request: RequestNumber } & BlobFields)
   /** Like `find`, but the response has neither ticket nor content. */

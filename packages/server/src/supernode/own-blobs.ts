@@ -35,13 +35,17 @@ export function createOwnSource(deps: OwnBlobsDeps): Source {
     return isOwn(registry) ? own : others;
   };
   return {
-    find: (wanted, signal) => of(wanted).find(wanted, signal),
+    // The local registry's blobs are read from their files.
+    find: (wanted, signal, wholeBytes) =>
+      isOwn(wanted.registry) ? own.find(wanted, signal) : others.find(wanted, signal, wholeBytes),
     manifest: (wanted, signal) => of(wanted).manifest(wanted, signal),
     referrers: (wanted, signal) => askForReferrers(of(wanted), wanted, signal),
     pieceHashes: async (wanted, request, signal) => {
       return (await of(wanted).pieceHashes?.(wanted, request, signal)) ?? null;
     },
     // The local registry's blobs cross no link.
+    listBases: async (wanted, signal) =>
+      isOwn(wanted.registry) ? [] : ((await others.listBases?.(wanted, signal)) ?? []),
     readDelta: async (wanted, request, signal) =>
       isOwn(wanted.registry) ? null : ((await others.readDelta?.(wanted, request, signal)) ?? null),
     isDelayed: (wanted) => of(wanted).isDelayed?.(wanted) === true,

@@ -5,6 +5,7 @@ import { err, ok, type Result } from "@sampan/env";
 import {
   type DeltaBases,
   type Digest,
+  deltaBasesBytesMax,
   deltaBasesPath,
   deltaFormat,
   deltaPath,
@@ -39,7 +40,6 @@ export interface RemoteDeltas {
 
 type Answer = Promise<Result<HttpResponse, RemoteFailure>>;
 
-const basesBytesMax = 16 * 1024;
 /** A rebuild that is slower than this has hung. */
 const rebuiltBytesPerMsMin = 1_000;
 const octets = { "content-type": "application/octet-stream" };
@@ -89,7 +89,7 @@ export function createRemoteDeltas(
     async listBases(digest, signal) {
       const answer = await read(deltaBasesPath(digest), signal);
       if (!answer.ok) return err(answer.error.message);
-      const bases = parseDeltaBases(await answer.value.bytes(basesBytesMax));
+      const bases = parseDeltaBases(await answer.value.bytes(deltaBasesBytesMax));
       return bases === null ? err("the source's list of bases is malformed") : ok(bases);
     },
     get: ({ digest, size, base }, waitMs, signal) =>

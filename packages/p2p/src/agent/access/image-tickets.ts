@@ -1,13 +1,13 @@
 // Gets the tickets for an image's layers with one request to each supernode, when the client requests
 // the first of them whole. The client may have a layer or read it lazily, so outside a roll-out a supernode
-// omits the layers that no node has requested. Those get a `find`.
+// omits the layers that no node has requested. Those get a `find`, with the layer's size.
 
 import { type Env, ok } from "@sampan/env";
 import { unlessAborted } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Digest } from "@sampan/oci/model";
 import { ticketRenewalMs } from "../../identity/identity.ts";
-import { imageBlobsOf } from "../../source/image-blobs.ts";
+import { type ImageBlobs, imageBlobsOf } from "../../source/image-blobs.ts";
 import type { Caller } from "../../source/source.ts";
 import type { FoundLayer } from "../../wire/image-messages.ts";
 import type { Link } from "../../wire/link.ts";
@@ -26,6 +26,7 @@ interface TicketRequest {
 
 /** The image whose manifest a login has requested last in a repository. */
 interface Pull {
+  readonly sizes: ReadonlyMap<Digest, number>;
   /** The large layers that the client has not requested yet, the lowest first. */
   readonly remaining: Digest[];
   /** Null until the client requests a layer whole. */
@@ -98,19 +99,27 @@ export function withImageTickets(
       const answer = await supernodes.manifest(wanted, signal);
       if (answer?.ok === false) pulls.delete(loginKey(wanted));
       const image = answer?.ok && !wanted.head ? imageBlobsOf(answer.value) : null;
-      const large = image?.layers.filter(({ size }) => size > inlineBytesMax) ?? [];
-      if (large.length > 1) {
-        const remaining = [...new Set(large.map(({ digest }) => digest))];
-        pulls.set(loginKey(wanted), { remaining, requests: null });
-      }
+      if (image !== null) pulls.set(loginKey(wanted), pullOf(image));
       return answer;
     },
     async find(wanted, signal) {
       const isWhole = !wanted.isHead && !wanted.isPart;
       const found = isWhole ? await unlessAborted(takeTicket(wanted), signal) : null;
-      const answer = found === null ? await supernodes.find(wanted, signal) : ok(found);
+      const size = pulls.get(loginKey(wanted))?.sizes.get(wanted.digest);
+      const answer = found === null ? await supernodes.find(wanted, signal, size) : ok(found);
       if (answer?.ok === false) pulls.delete(loginKey(wanted));
       return answer;
     },
+  };
+}
+
+function pullOf({ config, layers }: ImageBlobs): Pull {
+  // A manifest may state a size that no blob has, and that does not fit in a message.
+  const blobs = [config, ...layers].filter(({ size }) => size < 2 ** 48);
+  const large = layers.filter(({ size }) => size > inlineBytesMax);
+  return {
+    sizes: new Map(blobs.map(({ digest, size }) => [digest, size])),
+    remaining: large.length > 1 ? [...new Set(large.map(({ digest }) => digest))] : [],
+    requests: null,
   };
 }

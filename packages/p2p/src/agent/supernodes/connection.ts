@@ -19,7 +19,8 @@ import {
 
 /** A request before it is assigned a number. */
 export type SupernodeRequest =
-  | Omit<MessageOf<"find" | "find-part" | "find-size">, "request">
+  | Omit<MessageOf<"find">, "request">
+  | Omit<MessageOf<"find-part" | "find-size">, "request">
   | Omit<MessageOf<"find-image">, "request">
   | Omit<MessageOf<"find-delta">, "request">
   | Omit<MessageOf<"login">, "request">

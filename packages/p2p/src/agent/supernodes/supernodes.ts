@@ -38,7 +38,11 @@ export interface Supernodes {
     wanted: Omit<MessageOf<"find-segment">, "type" | "request">,
     signal: AbortSignal,
   ): Promise<Answer<"segment-found">>;
-  find(wanted: BlobRequest, signal: AbortSignal): Promise<Result<Found, Refusal> | null>;
+  find(
+    wanted: BlobRequest,
+    signal: AbortSignal,
+    expectedBytes?: number,
+  ): Promise<Result<Found, Refusal> | null>;
   findDelta(
     wanted: Omit<MessageOf<"find-delta">, "type" | "request">,
     signal: AbortSignal,
@@ -102,7 +106,7 @@ export function createSupernodes(
       const differs =
         "credential" in query && link !== null && upstreams.differs(link, query.registry);
       const withholds = differs && query.credential !== "";
-      const sent = withholds ? { ...query, credential: "" } : understood(query, link);
+      const sent = understood(withholds ? { ...query, credential: "" } : query, link);
       const reply = await connection.ask(sent, signal);
       if (reply !== "late" && reply?.type === "refused" && differs) {
         if (withholds || reply.status === 401) continue;
@@ -130,9 +134,9 @@ export function createSupernodes(
   };
 
   return {
-    find: ({ isHead, isPart, ...wanted }, signal) => {
+    find: ({ isHead, isPart, ...wanted }, signal, expectedBytes) => {
       const type = isHead ? "find-size" : isPart ? "find-part" : "find";
-      const query = { ...wanted, type } as const;
+      const query = { ...wanted, type, expectedBytes } as const;
       return ask(wanted.digest, { query, expected: "found" }, signal);
     },
     findDelta: (wanted, signal) => {
@@ -192,6 +196,8 @@ export function createSupernodes(
 
 /** Leaves out what the supernode on this link does not know. */
 function understood(query: SupernodeRequest, link: Link | null): SupernodeRequest {
+  if (query.type === "find" && !link?.supports("expected-size"))
+    return { ...query, expectedBytes: undefined };
   if (query.type !== "find-file" || link?.supports("small-files")) return query;
   return { ...query, wantsContent: undefined };
 }

@@ -80,8 +80,8 @@ export class ClosedRegistries {
       stopped,
     );
     const observed: Partial<Source> = {
-      find: async (wanted, signal) => {
-        const answer = await source.find(wanted, signal);
+      find: async (wanted, signal, wholeBytes) => {
+        const answer = await source.find(wanted, signal, wholeBytes);
         if (!answer.ok) this.#noteRefusal(wanted, answer.error);
         else if (wanted.credential === "" && !answer.value.isRecalled)
           this.#reopen({ ...wanted, isBlob: true });

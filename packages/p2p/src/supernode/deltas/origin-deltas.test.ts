@@ -23,6 +23,8 @@ interface Case {
   readonly served?: Uint8Array | null;
   readonly hasDeltas?: boolean;
   readonly waitMs?: number;
+  /** The bases that the registry offers. By default it is the first version. */
+  readonly bases?: readonly Uint8Array[];
   /** The supernode has the base from another registry, and this one serves zeros for it. */
   readonly lacksBase?: boolean;
 }
@@ -30,6 +32,8 @@ interface Case {
 const cases: readonly Case[] = [
   { name: "over a slow link", outcome: "delta" },
   { name: "if agents wait long for it", outcome: "delta", bytesPerMs: 20, waitMs: 50_000 },
+  { name: "from the first offered base that it has", outcome: "delta", bases: [delta, v1] },
+  { name: "if the registry does not offer its base", outcome: "whole", bases: [delta] },
   { name: "over a fast link", outcome: "whole", bytesPerMs: 200_000 },
   { name: "from another vendor's registry", outcome: "whole", hasDeltas: false },
   { name: "from a registry that lacks the base", outcome: "whole", lacksBase: true },
@@ -47,7 +51,7 @@ async function* once(chunk: Uint8Array): AsyncGenerator<Uint8Array> {
 
 /** Returns the bases of the deltas that the registry is asked for. */
 function offerDeltas(cluster: VirtualCluster, given: Case): string[] {
-  const { hasDeltas = true, served = delta, waitMs = 0 } = given;
+  const { bases = [v1], hasDeltas = true, served = delta, waitMs = 0 } = given;
   const { source } = cluster;
   const { manifest, read } = source;
   const asked: string[] = [];
@@ -59,6 +63,7 @@ function offerDeltas(cluster: VirtualCluster, given: Case): string[] {
     wanted.registry === "other.example" && wanted.digest === computeDigest(v1)
       ? okResult(once(new Uint8Array(range.end - range.start)))
       : await read(wanted, range, signal);
+  source.listBases = async () => bases.map((base) => computeDigest(base));
   source.readDelta = async (_, { base }) => {
     asked.push(base);
     await cluster.world.env.clock.sleep(waitMs);

@@ -31,10 +31,11 @@ export interface OriginDeltasDeps {
 }
 
 interface Plan {
-  readonly base: Digest;
   readonly size: number;
   readonly linkBytesPerMs: number;
-  readonly slowdown: number;
+  readonly applyMs: number;
+  /** How long the registry may take to make the delta. */
+  readonly spareMs: number;
 }
 
 /** The least recently used registry is measured again. */
@@ -63,11 +64,17 @@ export class OriginDeltas {
     this.#saved = env.metrics.counter("sampan_supernode_delta_saved_bytes_total", {
       help: "The size of the layers that the supernode has rebuilt, less the size of their deltas.",
     });
-    const own: Partial<Source> = { manifest: this.#manifest, read: this.#read };
+    const own: Partial<Source> = { find: this.#find, manifest: this.#manifest, read: this.#read };
     this.source = new Proxy(deps.source, {
       get: (source, name: keyof Source) => own[name] ?? source[name],
     });
   }
+
+  /** A layer that may come as a delta is not requested early. */
+  readonly #find: Source["find"] = async (wanted, signal, wholeBytes) => {
+    const mayBeDelta = wholeBytes !== undefined && (await this.#plan(wanted, wholeBytes)) !== null;
+    return await this.#deps.source.find(wanted, signal, mayBeDelta ? undefined : wholeBytes);
+  };
 
   readonly #manifest: Source["manifest"] = async (wanted, signal) => {
     const found = await this.#deps.source.manifest(wanted, signal);
@@ -82,24 +89,49 @@ export class OriginDeltas {
     const { source } = this.#deps;
     const meter = this.#meters.get(wanted.registry);
     if (meter === undefined) return await source.read(wanted, range, signal);
-    const plan = range.start === 0 ? this.#plan(wanted, range.end, meter) : null;
+    const plan = range.start === 0 ? await this.#plan(wanted, range.end) : null;
     const layer = plan && (await this.#attempt(wanted, plan, signal));
     if (layer !== null) return ok(drained(layer));
     const read = await source.read(wanted, range, signal);
     return read.ok ? ok(metered(read.value, meter)) : read;
   };
 
-  #plan(wanted: BlobRequest, size: number, { bytesPerMs, slowdown }: LinkMeter): Plan | null {
+  /** Returns null unless an earlier version of the layer is cached, and a delta could save time. */
+  async #plan(wanted: BlobRequest, size: number): Promise<Plan | null> {
+    const { bytesPerMs: linkBytesPerMs = null, slowdown = 1 } =
+      this.#meters.get(wanted.registry) ?? {};
     const found = this.#images.find(wanted);
-    if (bytesPerMs === null || found?.size !== size || this.#tried.has(wanted.digest)) return null;
+    if (linkBytesPerMs === null || found?.size !== size || this.#tried.has(wanted.digest))
+      return null;
+    if (this.#firstCached(found.bases) === undefined) return null;
+    const codec = await this.#deps
+      .loadCodec()
+      .catch((error: unknown) => this.#logFailure(wanted, error));
+    if (codec === null) return null;
+    const applyMs = codec.applyMs(size) * slowdown;
+    const spareMs = Math.min(
+      savedMs({ size, linkBytesPerMs, applyMs }),
+      attemptMsMax / 2 - applyMs,
+    );
+    return spareMs > 0 ? { size, linkBytesPerMs, applyMs, spareMs } : null;
+  }
+
+  #firstCached(layers: readonly Digest[]): Digest | undefined {
     const cached = this.#deps.pieces.list().filter(({ proved }) => proved);
-    const base = found.bases.find((one) => cached.some(({ digest }) => digest === one));
-    return base === undefined ? null : { base, size, linkBytesPerMs: bytesPerMs, slowdown };
+    return layers.find((layer) => cached.some(({ digest }) => digest === layer));
+  }
+
+  #logFailure({ digest }: BlobRequest, error: unknown): null {
+    this.#env.log[errorCode(error) === null ? "error" : "warn"](
+      "cannot rebuild a layer from a delta; reading the whole layer from the upstream registry",
+      { digest, reason: errorMessage(error) },
+    );
+    return null;
   }
 
   /** Returns null after any failure. */
   async #attempt(wanted: BlobRequest, plan: Plan, signal: AbortSignal): Promise<Scratch | null> {
-    const { clock, log } = this.#env;
+    const { clock } = this.#env;
     this.#tried.set(wanted.digest, true);
     // This also closes the response of a delta that is not used.
     const over = new AbortController();
@@ -112,11 +144,7 @@ export class OriginDeltas {
       );
     } catch (error) {
       signal.throwIfAborted();
-      log[errorCode(error) === null ? "error" : "warn"](
-        "cannot rebuild a layer from a delta; reading the whole layer from the upstream registry",
-        { digest: wanted.digest, reason: errorMessage(error) },
-      );
-      return null;
+      return this.#logFailure(wanted, error);
     } finally {
       timer.cancel();
     }
@@ -124,24 +152,20 @@ export class OriginDeltas {
 
   async #rebuild(wanted: BlobRequest, plan: Plan, signal: AbortSignal): Promise<Scratch | null> {
     const { loadCodec, pieces, source } = this.#deps;
-    const { linkBytesPerMs, size, slowdown } = plan;
+    const { applyMs, linkBytesPerMs, size, spareMs } = plan;
+    // The registry makes deltas only from the bases that it offers.
+    const digest = this.#firstCached((await source.listBases?.(wanted, signal)) ?? []);
+    if (digest === undefined || !(await this.#hasBase({ ...wanted, digest }, signal))) return null;
     const codec = await loadCodec();
-    const applyMs = codec.applyMs(size) * slowdown;
-    const spareMs = Math.min(
-      savedMs({ size, linkBytesPerMs, applyMs }),
-      attemptMsMax / 2 - applyMs,
-    );
-    if (spareMs <= 0 || !(await this.#hasBase({ ...wanted, digest: plan.base }, signal)))
-      return null;
-    const request = { base: plan.base, size, waitMs: spareMs };
+    const request = { base: digest, size, waitMs: spareMs };
     const found = await source.readDelta?.(wanted, request, signal);
     if (!found || found.bytes / linkBytesPerMs + applyMs > attemptMsMax / 2) return null;
     if (savedMs({ size, deltaBytes: found.bytes, linkBytesPerMs, applyMs }) <= 0) return null;
     using stack = new DisposableStack();
     const delta = stack.use(await codec.spool(found.chunks, found.bytes));
-    const base = await pieces.find(plan.base);
+    const base = await pieces.find(digest);
     stack.defer(() => base?.release());
-    if (!base?.proved) throw new IoError("forgotten", `the base ${plan.base} has left the cache`);
+    if (!base?.proved) throw new IoError("forgotten", `the base ${digest} has left the cache`);
     const inputs = { base: await contentOf(codec, base, stack), delta: delta.content };
     const applied = await codec.apply({ ...inputs, digest: wanted.digest, size }, signal);
     if (!applied.ok) throw new IoError("corrupt", applied.error.message);

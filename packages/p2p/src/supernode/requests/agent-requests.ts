@@ -69,7 +69,7 @@ const messageCharsMax = 1_000;
 export interface AgentRequestsDeps extends FileRequestsDeps, SegmentedFileDeps {
   readonly source: Source;
   readonly swarms: SegmentedFileDeps["swarms"] &
-    Pick<Swarms, "admitIfOpen"> &
+    Pick<Swarms, "admitIfOpen" | "wouldRead"> &
     SmallFilesDeps["swarms"] &
     DeltaRequestsDeps["swarms"];
   readonly pieces: PieceStore;
@@ -299,7 +299,8 @@ export class AgentRequests {
       return await this.#fromSource(query, reply);
     }
     if (query.type === "find-image") return ok(await this.#image(link, query));
-    const found = await this.#fromSource(query, this.#blobs.find(query));
+    const finding = this.#blobs.find(query, () => this.#bytesToRead(query));
+    const found = await this.#fromSource(query, finding);
     if (!found.ok) return found;
     const { bytes } = found.value;
     const { request } = query;
@@ -315,6 +316,15 @@ export class AgentRequests {
     }
     const ticket = await this.#admit(link, query, found.value);
     return ticket.ok ? ok({ ...reply, ticket: ticket.value, content: new Uint8Array() }) : ticket;
+  }
+
+  /** Returns the size that the agent expects, if the source's permission would start a whole read. */
+  #bytesToRead(query: BlobQuery): number | undefined {
+    const bytes = query.type === "find" ? query.expectedBytes : undefined;
+    if (bytes === undefined || this.#withdrawn.has(query)) return undefined;
+    if (bytes <= inlineBytesMax) return this.#small.has(query) ? undefined : bytes;
+    const isRead = this.#deps.swarms.wouldRead(query, bytes);
+    return isRead && !this.#leases.isInSegments(query, bytes) ? bytes : undefined;
   }
 
   /** Starts no read outside a roll-out, because the client may never request some of the layers. */

@@ -44,13 +44,19 @@ export class Blobs {
     this.#answers = new ResponseCache(env, { entriesMax: answersMax, lifeMs });
   }
 
-  async find(caller: BlobRequest): Promise<Result<FoundBlob, Refusal>> {
+  /** `wholeBytes` returns the blob's size if the source's permission would be followed by a whole read. */
+  async find(
+    caller: BlobRequest,
+    wholeBytes?: () => number | undefined,
+  ): Promise<Result<FoundBlob, Refusal>> {
     const { images, permissions, source } = this.#deps;
     let isOwn = false;
     const ask = async (credential: string): Promise<Answer> => {
       isOwn ||= credential !== "";
       const askedAt = this.#env.clock.monotonic();
-      const found = await source.find({ ...caller, credential }, this.#signal);
+      // The anonymous request beside the client's own only shows whether the blob is public.
+      const bytes = credential === caller.credential ? wholeBytes?.() : undefined;
+      const found = await source.find({ ...caller, credential }, this.#signal, bytes);
       if (found.ok) return { ok: true, value: { ...found.value, askedAt } };
       if (credential !== "" && isDenial(found.error)) images.forget(caller);
       return found;

@@ -6,6 +6,11 @@ import { SingleFlight } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Refusal } from "../../source/source.ts";
 
+interface ContentName {
+  readonly registry: string;
+  readonly digest: string;
+}
+
 export class SharedContents {
   readonly #cache: BoundedCache<string, Uint8Array>;
   readonly #reads = new SingleFlight<string, Result<Uint8Array, Refusal>>();
@@ -15,15 +20,19 @@ export class SharedContents {
     this.#cache = new BoundedCache({ max: options.bytesMax, sizeOf: (content) => content.length });
   }
 
+  has(name: ContentName): boolean {
+    return this.#cache.has(keyOf(name));
+  }
+
   /**
    * Returns cached content or calls `read`, which uses the client's credential. The key includes
    * the registry, because content from one is no proof that another has it.
    */
   async get(
-    name: { readonly registry: string; readonly digest: string },
+    name: ContentName,
     read: () => Promise<Result<Uint8Array, Refusal>>,
   ): Promise<Result<Uint8Array, Refusal>> {
-    const key = `${name.registry.toLowerCase()} ${name.digest}`;
+    const key = keyOf(name);
     const cached = this.#cache.get(key);
     if (cached !== undefined) return { ok: true, value: cached };
     const shared = await this.#reads.run(key, read);
@@ -32,4 +41,8 @@ export class SharedContents {
     if (content.ok) this.#cache.set(key, content.value);
     return content;
   }
+}
+
+function keyOf({ digest, registry }: ContentName): string {
+  return `${registry.toLowerCase()} ${digest}`;
 }

@@ -213,6 +213,15 @@ export class Swarms {
     return this.#space.makeRoom(id, () => this.#deps.pieces.open(id, bytes));
   }
 
+  /** Returns true if `admit` would probably read the whole blob from its source at once. */
+  wouldRead({ digest, registry }: BlobRequest, bytes: number): boolean {
+    const { holders, pieces } = this.#deps;
+    if (this.has(digest) || this.isClaimed(digest) || holders.has(digest)) return false;
+    if (this.#denylist.has(registry, digest) || bytes > pieces.usage.bytesMax) return false;
+    if (!this.#reads.bulk.hasRoomForParallel(registry.toLowerCase())) return false;
+    return !pieces.list().some((blob) => blob.digest === digest && blob.proved);
+  }
+
   /** Returns true if the swarm is open or opening. */
   has(digest: Digest): boolean {
     return this.#opening.has(digest);
