@@ -78,7 +78,7 @@ async function open(context: TestContext, quirks: Quirks = {}) {
   return { asked, expiries, read, responses, source, wanted };
 }
 
-test("an announced read needs no request of its own, and only one read gets the response", async (context) => {
+test("one announced read needs no request of its own", async (context) => {
   const { asked, read, source, wanted } = await open(context);
   deepEqual(await source.find(wanted, signal, bytes), found);
   deepEqual(await read(), content);

@@ -14,7 +14,7 @@ import { askForRange, bodyOf, find, isExactly, type Reading, read } from "./regi
 import { type Ask, readRefusal } from "./registry-responses.ts";
 import type { FoundBlob } from "./source.ts";
 
-/** A response that no read takes within this time is closed. It has cost the bytes in the socket's buffers. */
+/** A response that no read takes within this time is closed. It has cost a socket's buffers of traffic. */
 export const unclaimedMs = 2_000;
 /** At these limits, `find` requests one byte. The first leaves the reads within a registry's slots. */
 export const perRegistryMax = 8;
