@@ -1,22 +1,38 @@
 // Checks the path that a download is written to, and gives a finished file that name.
+//
+// The quick system calls are synchronous. For a small file, the thread pool would cost more than they do.
 
 import { randomUUID } from "node:crypto";
-import { createReadStream } from "node:fs";
-import { type FileHandle, link, lstat, rename, stat, unlink, writeFile } from "node:fs/promises";
+import {
+  closeSync,
+  createReadStream,
+  fsync,
+  linkSync,
+  lstatSync,
+  openSync,
+  type Stats,
+  unlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { type FileHandle, rename, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { promisify } from "node:util";
 import { errorCode, errorMessage, IoError } from "@sampan/env";
 import { syncDirectory } from "@sampan/env/files";
 import { computeDigest, type FileDigest } from "./digest.ts";
 
 const readChunkBytes = 1024 * 1024;
+const syncFile = promisify(fsync);
 
 /** Throws IoError `exists` for a file that may not be replaced, and `output` for a non-file. */
 export async function checkOutput(output: string, overwrite: boolean): Promise<void> {
-  const found = await lstat(output).catch((error: unknown) => {
-    if (errorCode(error) === "ENOENT") return null;
+  let found: Stats | undefined;
+  try {
+    found = lstatSync(output);
+  } catch (error) {
+    if (errorCode(error) === "ENOENT") return;
     throw explainDiskError(error, output);
-  });
-  if (found === null) return;
+  }
   if (!found.isFile()) {
     const kind = found.isDirectory() ? "a directory" : "not a regular file";
     throw new IoError("output", `${output} is ${kind}; name a file with --output`);
@@ -72,25 +88,38 @@ export interface NewFile {
 /** Writes and syncs a file in a staging directory, and names it. The caller syncs the name. */
 export async function writeOutput(staging: string, file: NewFile): Promise<void> {
   const draft = join(staging, `${randomUUID()}.data`);
+  const { content } = file;
+  const descriptor = openSync(draft, "wx", file.isExecutable ? 0o777 : 0o666);
+  let isRenamed = false;
   try {
-    const mode = file.isExecutable ? 0o777 : 0o666;
-    await writeFile(draft, file.content, { flag: "wx", mode, flush: true });
-    await giveName(draft, file.output, file.overwrite);
+    try {
+      for await (const chunk of content instanceof Uint8Array ? [content] : content) {
+        writeFileSync(descriptor, chunk);
+      }
+      await syncFile(descriptor);
+    } finally {
+      closeSync(descriptor);
+    }
+    isRenamed = (await giveName(draft, file.output, file.overwrite)) === "renamed";
   } finally {
-    await unlink(draft).catch(() => {});
+    if (!isRenamed) unlinkSync(draft);
   }
 }
 
-async function giveName(file: string, output: string, overwrite: boolean): Promise<void> {
-  // Unlike a rename, a link never replaces a file that has appeared during the download.
-  const isLinked = await link(file, output).then(
-    () => true,
-    () => false,
-  );
-  if (!isLinked) {
+async function giveName(
+  file: string,
+  output: string,
+  overwrite: boolean,
+): Promise<"linked" | "renamed"> {
+  try {
+    // Unlike a rename, a link never replaces a file that has appeared during the download.
+    linkSync(file, output);
+    return "linked";
+  } catch {
     // Either the output exists, or the filesystem has no hard links.
     await checkOutput(output, overwrite);
     await rename(file, output);
+    return "renamed";
   }
 }
 

@@ -42,9 +42,14 @@ export function filterUrl(file: FileRequest, omitted: readonly string[] = []): F
   return { url: `${url.href}?${kept.join("&")}`, names: [...names].sort() };
 }
 
+/** Each step of a download asks for the key. */
+const requestKeys = new WeakMap<FileRequest, string>();
+
 /** Returns a cache key that covers the whole request, including its credentials. */
 export function requestKey(file: FileRequest): string {
-  return hashOf([file.url, file.headers, filterUrl(file).names]).toString("base64");
+  return requestKeys.getOrInsertComputed(file, () =>
+    hashOf([file.url, file.headers, filterUrl(file).names]).toString("base64"),
+  );
 }
 
 /**

@@ -267,8 +267,12 @@ async function findVersion(
   return { got, others: others.size };
 }
 
+const knownKeys = new WeakMap<FileRequest, string>();
+
 function knownKey(file: FileRequest): string {
-  return Buffer.from(contentKey(file, noInfo, "")).toString("base64");
+  return knownKeys.getOrInsertComputed(file, () =>
+    Buffer.from(contentKey(file, noInfo, "")).toString("base64"),
+  );
 }
 
 function keptKey(file: FileRequest, { bytes, version }: FileInfo): string {
