@@ -1,7 +1,7 @@
 // Measures the searches of running images with 5,000 nodes of 50 containers each.
 //
 // The containers run 1,000 images. Each is the real Debian layer, with its 200 findings, and a small layer of
-// its own. A search reads every page, and finds nothing, so it must read the report of every image.
+// its own. A search reads every page, and finds nothing, so it must visit every image.
 
 import { changesOf, type Digest, nodeImagesOf } from "@sampan/oci/model";
 import type { TestLayer } from "@sampan/oci/testing";
