@@ -31,14 +31,22 @@ export interface Table {
   add(rows: readonly (readonly string[])[]): void;
 }
 
-/** Opens a table without borders, so that tools such as awk can process it. */
-export function openTable(terminal: Pick<Terminal, "out">, head: readonly string[]): Table {
+/**
+ * Opens a table without borders, so that tools such as awk can process it. `isEscaped` saves the search for
+ * unsafe characters, if the caller has escaped them in every cell.
+ */
+export function openTable(
+  terminal: Pick<Terminal, "out" | "unescaped">,
+  head: readonly string[],
+  { isEscaped = false } = {},
+): Table {
+  const output = (isEscaped && terminal.unescaped) || terminal;
   // The last column needs no padding, and may be long.
   const widths = head.slice(0, -1).map(cellsOf);
   let pending: readonly string[] | null = head;
   return {
     add(rows) {
-      const shown = rows.map((row) => row.map(printable));
+      const shown = isEscaped ? rows : rows.map((row) => row.map(printable));
       for (const row of shown) {
         row.slice(0, head.length - 1).forEach((text, column) => {
           widths[column] = Math.max(widths[column] ?? 0, cellsOf(text));
@@ -46,7 +54,7 @@ export function openTable(terminal: Pick<Terminal, "out">, head: readonly string
       }
       const lines = pending === null ? shown : [pending, ...shown];
       pending = null;
-      terminal.out(lines.map((line) => `${aligned(line, widths)}\n`).join(""));
+      output.out(lines.map((line) => `${aligned(line, widths)}\n`).join(""));
     },
   };
 }
@@ -93,7 +101,7 @@ function cellsOf(text: string): number {
 }
 
 /** Characters that control a terminal, break a line or reorder it. */
-export const unsafe = /[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu;
+const unsafe = /[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu;
 
 /** Replaces unsafe characters, including tabs and newlines, with U+FFFD. */
 export function printable(text: string): string {

@@ -17,7 +17,7 @@ const batchBytes = 256 * 1024;
 
 export function openEntryList(terminal: Terminal, options: KeyOptions): EntryList {
   const list = options.json === true ? openJsonList(terminal) : null;
-  const table = openTable(terminal, ["KEY", "VALUE"]);
+  const table = openTable(terminal, ["KEY", "VALUE"], { isEscaped: true });
   const batch: Entry[] = [];
   let bytes = 0;
   const print = (): void => {

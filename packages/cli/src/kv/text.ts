@@ -4,7 +4,7 @@
 import { isUtf8 } from "node:buffer";
 import type { KeyRange } from "@sampan/kv/client";
 import { CommandFailure } from "../failure.ts";
-import { unsafe } from "../output.ts";
+import { printable } from "../output.ts";
 
 /** The inverse of `showBytes`. */
 export function parseBytes(text: string, { hex = false }: { readonly hex?: boolean }): Buffer {
@@ -72,32 +72,43 @@ export function valueJson(value: Uint8Array, format: { readonly hex?: boolean })
 export function showBytes(bytes: Uint8Array, { hex = false }: { readonly hex?: boolean }): string {
   const all = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   if (hex) return all.toString("hex");
-  return escapeBytes(all).replace(unsafe, (character) =>
-    Buffer.from(character).toString("hex").replace(/../g, "\\x$&"),
-  );
-}
-
-const backslash = 0x5c;
-const letterX = 0x78;
-const hexDigits = Buffer.from("0123456789abcdef");
-
-/** Escapes backslashes, ASCII controls and invalid UTF-8. Values are large, so this is a hot path. */
-function escapeBytes(bytes: Buffer): string {
-  const out = Buffer.allocUnsafe(bytes.length * 4);
+  // Values are large, so this is a hot path.
+  const out = Buffer.allocUnsafe(all.length * 4);
+  const view = new DataView(out.buffer, out.byteOffset, out.length);
   let filled = 0;
-  for (let at = 0; at < bytes.length;) {
-    const byte = bytes[at] ?? 0;
-    const end = at + (byte >= 0x20 && byte < 0x7f ? 1 : sequenceLength(bytes, at));
-    if (end === at || byte === backslash) out[filled++] = backslash;
-    if (end === at) {
-      out[filled++] = letterX;
-      out[filled++] = hexDigits[byte >> 4] ?? 0;
-      out[filled++] = hexDigits[byte & 15] ?? 0;
-      at++;
+  for (let at = 0; at < all.length;) {
+    const byte = all[at] ?? 0;
+    const end = at + (byte < 0xc2 ? 0 : sequenceLength(all, at));
+    if (end > at && isPrintable(all, at, end)) {
+      while (at < end) out[filled++] = all[at++] ?? 0;
+      continue;
     }
-    while (at < end) out[filled++] = bytes[at++] ?? 0;
+    view.setUint32(filled, formWords[byte] ?? 0, true);
+    filled += formLengths[byte] ?? 0;
+    at++;
   }
   return out.toString("utf8", 0, filled);
+}
+
+/** How each byte is shown if it is no part of a multibyte character. */
+const forms = Array.from({ length: 256 }, (_, byte) => {
+  if (byte < 0x20 || byte > 0x7e) return `\\x${byte.toString(16).padStart(2, "0")}`;
+  return byte === 0x5c ? "\\\\" : String.fromCharCode(byte);
+});
+const formWords = Uint32Array.from(forms, (form) => Buffer.from(form.padEnd(4)).readUInt32LE());
+const formLengths = Uint8Array.from(forms, (form) => form.length);
+
+/** By code point: 1 if it is printable, -1 if it is not, and 0 until it first occurs. */
+const printables = new Int8Array(0x110000);
+
+function isPrintable(bytes: Buffer, start: number, end: number): boolean {
+  let code = (bytes[start] ?? 0) & (0x7f >> (end - start));
+  for (let at = start + 1; at < end; at++) code = (code << 6) | ((bytes[at] ?? 0) & 0x3f);
+  if (printables[code] === 0) {
+    const letter = String.fromCodePoint(code);
+    printables[code] = printable(letter) === letter ? 1 : -1;
+  }
+  return printables[code] === 1;
 }
 
 /** Returns the length of the multibyte character at `at`, or 0 if there is none (RFC 3629, section 4). */

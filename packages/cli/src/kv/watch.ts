@@ -71,7 +71,7 @@ function printerOf(terminal: Terminal, options: WatchOptions): (commit: WatchCom
       terminal.out(`${jsonText({ commitTs: `${commitTs}`, position, changes: shown })}\n`);
     };
   }
-  const table = openTable(terminal, ["COMMIT TS", "CHANGE", "KEY", "VALUE"]);
+  const table = openTable(terminal, ["COMMIT TS", "CHANGE", "KEY", "VALUE"], { isEscaped: true });
   return ({ changes, commitTs }) =>
     table.add(
       changes.map((change) => {
