@@ -37,6 +37,10 @@ export const blockFlow: TabCheck = {
     await page.keyboard.press("Escape");
     await offline.restart();
     await tableRow(page, reason).getByText("0 of 3").waitFor();
+    tab.allowStatus(500, /pending-blocks/);
+    await page.route(/pending-blocks/, (route) => route.fulfill({ status: 500 }));
+    await tableRow(page, reason).getByText("Unknown").waitFor();
+    await page.unrouteAll({ behavior: "wait" });
 
     await submit(await openDialog(page, "Unblock"), "Unblock");
     await page.getByText("No image is blocked").waitFor();

@@ -54,13 +54,14 @@ async function checkStoreHealth(page: Page): Promise<void> {
 }
 
 async function checkHungReload({ page, settle }: Tab): Promise<void> {
+  await page.clock.install();
   await page.goto("/admin/registries");
   await page.getByText("Healthy").first().waitFor();
   await settle();
   const { promise: released, resolve: release } = Promise.withResolvers<void>();
   await page.route(/\/registries\?/, (route) => released.then(() => route.continue()));
-  // The portal reads everything again when its tab is shown.
-  await page.evaluate(`dispatchEvent(new Event("visibilitychange"))`);
+  // The page reads the list again by itself.
+  await page.clock.fastForward(30_000);
   const note = page.getByText("This could not be updated. It shows the state of");
   await note.waitFor();
   release();

@@ -1,5 +1,6 @@
-// Hooks that render again as time passes.
+// Hooks that render or read again as time passes.
 
+import type { UseQueryResult } from "@tanstack/react-query";
 import { useEffect, useState, useSyncExternalStore } from "react";
 
 const tickMs = 20_000;
@@ -42,4 +43,19 @@ export function useIsOverdue(isWaiting: boolean): boolean {
     };
   }, [isWaiting]);
   return isWaiting && isOverdue;
+}
+
+const refreshMs = 30_000;
+
+/**
+ * Keeps a status current that changes slowly, or costs too much to poll. Give the query the headers
+ * `noSessionRenewal`, or an open page would keep its session alive.
+ */
+export function useRefresh({ refetch }: Pick<UseQueryResult, "refetch">): void {
+  useEffect(() => {
+    const interval = setInterval(() => {
+      if (!document.hidden) void refetch({ cancelRefetch: false });
+    }, refreshMs);
+    return () => clearInterval(interval);
+  }, [refetch]);
 }

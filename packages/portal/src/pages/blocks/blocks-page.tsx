@@ -26,7 +26,9 @@ export function BlocksPage(): ReactNode {
   const list = useListState({});
   const { page, page_size } = list.query;
   const blocks = usePage("GET /system/blocks", { query: { page, page_size } });
-  const { data: pending } = useJson("GET /system/p2p/pending-blocks", live);
+  const confirmations = useJson("GET /system/p2p/pending-blocks", live);
+  // An old count could claim that every node has a block.
+  const pending = confirmations.isError ? undefined : confirmations.data;
   const [open, setOpen] = useState<ApiBlock | "new" | null>(null);
   const close = (): void => setOpen(null);
   return (
@@ -66,7 +68,12 @@ export function BlocksPage(): ReactNode {
           },
           {
             title: t("pending"),
-            cell: ({ digest }) => <PendingCell digest={digest} pending={pending} />,
+            cell: ({ digest }) =>
+              confirmations.isError ? (
+                common("Unknown")
+              ) : (
+                <PendingCell digest={digest} pending={pending} />
+              ),
           },
           { title: t("by"), visibleFrom: "md", cell: ({ actor }) => actor },
           {

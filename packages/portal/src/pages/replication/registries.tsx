@@ -4,8 +4,9 @@ import { Badge, Button, Menu, Text } from "@mantine/core";
 import type { ApiRegistry } from "@sampan/registry/schema";
 import { Plus, Server } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { send } from "../../api/client.ts";
+import { noSessionRenewal, send } from "../../api/client.ts";
 import { useAction, usePage } from "../../api/queries.ts";
+import { useRefresh } from "../../components/clock.ts";
 import { type Column, DataTable } from "../../components/data-table.tsx";
 import { ConfirmDialog } from "../../components/dialogs.tsx";
 import { useListState } from "../../components/list-state.ts";
@@ -24,7 +25,9 @@ export function RegistriesPage(): ReactNode {
   const list = useListState({ defaultSort: "name" });
   const registries = usePage("GET /registries", {
     query: { ...list.query, name: list.search },
+    headers: noSessionRenewal,
   });
+  useRefresh(registries);
   const [isCreating, setCreating] = useState(false);
   const columns: Column<ApiRegistry>[] = [
     {
@@ -92,7 +95,7 @@ export function RegistriesPage(): ReactNode {
     <>
       <PageHeader
         title={t("registries")}
-        description={`${t("registriesHint")} ${t("statusHint")}`}
+        description={t("registriesHint")}
         actions={
           <Button leftSection={<Plus size={16} />} onClick={() => setCreating(true)}>
             {t("newRegistry")}

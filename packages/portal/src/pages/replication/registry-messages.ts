@@ -7,7 +7,8 @@ export const { useText: useRegistryText } = defineMessages(
   {
     registries: "Registries",
     registriesHint:
-      "Other registries that replication policies and proxy cache projects connect to.",
+      "Other registries that replication policies and proxy cache projects connect to. " +
+      "The status is checked every five minutes, and by each test.",
     newRegistry: "New registry",
     editRegistry: "Edit {{name}}",
     deleteRegistry: "Delete {{name}}?",
@@ -17,7 +18,6 @@ export const { useText: useRegistryText } = defineMessages(
     noRegistries: "No registries yet",
     noRegistriesHint:
       "Add another Sampan, Harbor, Docker Hub or any OCI registry to replicate or cache its images.",
-    statusHint: "The status is checked every five minutes, and by each test.",
     healthy: "Healthy",
     unhealthy: "Unhealthy",
     unverified: "Certificate not verified",
@@ -59,7 +59,8 @@ export const { useText: useRegistryText } = defineMessages(
   },
   {
     registries: "仓库管理",
-    registriesHint: "供复制规则和代理缓存项目连接的其他仓库。",
+    registriesHint:
+      "供复制规则和代理缓存项目连接的其他仓库。状态每五分钟检查一次，每次测试时也会更新。",
     newRegistry: "新建目标",
     editRegistry: "编辑 {{name}}",
     deleteRegistry: "删除 {{name}}？",
@@ -68,7 +69,6 @@ export const { useText: useRegistryText } = defineMessages(
     noRegistries: "暂无目标仓库",
     noRegistriesHint:
       "添加另一个 Sampan、Harbor、Docker Hub 或任意 OCI 仓库，即可复制或缓存其镜像。",
-    statusHint: "状态每五分钟检查一次，每次测试时也会更新。",
     healthy: "健康",
     unhealthy: "不健康",
     unverified: "未验证证书",

@@ -4,8 +4,10 @@ import { Badge, NativeSelect, Text } from "@mantine/core";
 import { type ApiRunningImage, runningStatusSchema } from "@sampan/registry/schema";
 import { CircleQuestionMark, Play } from "lucide-react";
 import type { ReactNode } from "react";
+import { noSessionRenewal } from "../../api/client.ts";
 import { useJson } from "../../api/queries.ts";
 import { useSession } from "../../api/session.ts";
+import { useRefresh } from "../../components/clock.ts";
 import { type Column, LocalTable } from "../../components/data-table.tsx";
 import { pageSize, useListState } from "../../components/list-state.ts";
 import { PageHeader } from "../../components/page.tsx";
@@ -36,7 +38,9 @@ export function RunningList(): ReactNode {
   const status = statuses.find((each) => each === list.get("status"));
   const images = useJson("GET /running/images", {
     query: { page: list.page, page_size: pageSize, status },
+    headers: noSessionRenewal,
   });
+  useRefresh(images);
   const columns: Column<ApiRunningImage>[] = [
     { title: t("image"), cell: (image) => <ImageName image={image} /> },
     { title: t("scan"), cell: (image) => <ScanState image={image} /> },

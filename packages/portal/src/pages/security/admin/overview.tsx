@@ -5,7 +5,9 @@ import type { ApiDangerousCve, ApiSecuritySummary } from "@sampan/registry/schem
 import { ScanSearch, SearchX } from "lucide-react";
 import type { ReactNode } from "react";
 import { Link } from "react-router";
+import { noSessionRenewal } from "../../../api/client.ts";
 import { useJson } from "../../../api/queries.ts";
+import { useRefresh } from "../../../components/clock.ts";
 import { type Column, LocalTable } from "../../../components/data-table.tsx";
 import { useListState } from "../../../components/list-state.ts";
 import { Section, Stat } from "../../../components/page.tsx";
@@ -35,7 +37,9 @@ export function OverviewPage(): ReactNode {
   const running = runningIn(list);
   const summary = useJson("GET /security/summary", {
     query: { with_dangerous_cve: true, with_dangerous_artifact: true, running },
+    headers: noSessionRenewal,
   });
+  useRefresh(summary);
   const empty = (
     <Paper withBorder>
       <EmptyState icon={ScanSearch} title={t("nothingScanned")} hint={t("nothingScannedHint")}>
