@@ -24,20 +24,37 @@ function job(line: string): Call {
   return { ...bulk(line), hasJobs: true };
 }
 
+/** The output of `export`, which takes too long to repeat. */
+const exported = new WeakMap<Installation, string>();
+
+const exportAll: Call = {
+  name: "export",
+  isBulk: true,
+  async prepare(on) {
+    const run = prepareCommand(on, "export");
+    return async () => {
+      exported.set(on, await run());
+      return on.scale;
+    };
+  },
+};
+
+async function documentOf(on: Installation): Promise<string> {
+  return exported.get(on) ?? (await prepareCommand(on, "export")());
+}
+
 const applyAll: Call = {
   name: "apply, everything unchanged",
   isBulk: true,
-  prepare: async (on) => applying(on, await prepareCommand(on, "export")(), on.scale),
+  prepare: async (on) => applying(on, await documentOf(on), on.scale),
 };
 
 const applyOne: Call = {
   name: "apply, one project",
   isBulk: true,
   async prepare(on) {
-    const [header] = (await prepareCommand(on, "export")()).match(/^(apiVersion|version):.*$/m) ?? [
-      "",
-    ];
-    return await applying(on, `${header}\nprojects:\n  - name: project-1\n    public: true\n`, 1);
+    const [header] = (await documentOf(on)).match(/^(apiVersion|version):.*$/m) ?? [""];
+    return await applying(on, `${header}\nprojects:\n  - name: project-0\n    public: true\n`, 1);
   },
 };
 
@@ -72,7 +89,7 @@ export const bulkAfterReads: readonly Call[] = [
   job("store scrub --start"),
   bulk("audit export"),
   bulk("audit verify"),
-  bulk("export"),
+  exportAll,
   applyAll,
   applyOne,
   bulk("backup create", ({ directory }) => `backup create ${join(directory, "backup")}`),

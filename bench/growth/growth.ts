@@ -34,9 +34,14 @@ export async function benchGrowth({ only, rounds }: BenchOptions): Promise<Row[]
   const calls: Call[] = [...bulkBeforeReads, ...later.filter(({ name }) => isChosen(name, only))];
   const measured: Measured[] = [];
   const notCalled: string[] = [];
+  // A run that is stopped still prints what it has measured, and deletes its files.
+  const stop = new AbortController();
+  process.on("SIGTERM", () => stop.abort(new NotCalled("the run was stopped")));
   for (const call of calls) {
     const { name, isBulk = false } = call;
     try {
+      stop.signal.throwIfAborted();
+      if (isBulk) console.error(`${process.uptime().toFixed(0)} s: ${name}`);
       const costs = {
         small: await measure(call, small, rounds),
         large: await measure(call, large, rounds),

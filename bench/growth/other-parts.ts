@@ -35,7 +35,7 @@ const getTree: Call = {
   name: "get --recursive, small files through an agent",
   isBulk: true,
   async prepare(on, round) {
-    const names = Array.from({ length: 10 * on.scale }, (_, at) => `file-${at}`);
+    const names = Array.from({ length: 5 * on.scale }, (_, at) => `file-${at}`);
     const origin = createServer(({ url = "" }, response) => {
       const links = () => names.map((name) => `<a href="${name}">${name}</a>`).join("\n");
       const body = url.endsWith("/") ? links() : url.padEnd(fileBytes);

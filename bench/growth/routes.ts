@@ -5,7 +5,7 @@ import { operations, requestFor, routes } from "@sampan/registry/api/testing";
 import { callApi } from "../registry/requests.ts";
 import { type Call, NotCalled } from "./call.ts";
 import type { Installation } from "./installation.ts";
-import { cve, member } from "./seed-settings.ts";
+import { cve, itemsOfList, member } from "./seed-settings.ts";
 import { basic } from "./site.ts";
 
 type Route = (typeof routes)[number];
@@ -107,7 +107,8 @@ function managementCalls(route: Route): Call[] {
     async prepare(on) {
       const reason = unsuitable[route.operation];
       if (reason !== undefined) throw new NotCalled(reason);
-      const path = `${await fillPath(on, route.path)}?${query}`;
+      const page = "page_size" in fieldsOf(route) ? `&page_size=${itemsOfList - 1}` : "";
+      const path = `${await fillPath(on, route.path)}?${query}${page}`;
       return () => send(on, route.method, path, user);
     },
   });

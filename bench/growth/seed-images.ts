@@ -18,6 +18,7 @@ import {
 } from "@sampan/oci/testing";
 import { npmLayer } from "@sampan/scanner/testing";
 import { type Client, callApi, eachAtOnce } from "../registry/requests.ts";
+import { itemsOfList } from "./seed-settings.ts";
 
 /** The digests that calls name. */
 export interface Images {
@@ -51,12 +52,12 @@ export async function seedImages(client: Client, scale: number): Promise<Images>
     const referrer = buildArtifact("application/vnd.example.note", note, app.manifest);
     return pushImage(client, `main/app:${referrer.manifest.digest}`, referrer);
   });
-  await times(12, async (at) => {
+  await times(itemsOfList, async (at) => {
     const { manifest } = await pushApp(`main/app:1.0.${at}`);
     await putManifest(client, "main/app:latest", manifest);
   });
-  await times(12, (at) => pushApp(`main/service-${at}:v1`));
-  await times(12, (at) => pushApp(`project-${at}/app:v1`));
+  await times(itemsOfList, (at) => pushApp(`main/service-${at}:v1`));
+  await times(itemsOfList, (at) => pushApp(`project-${at}/app:v1`));
   await times(2, (at) => pushChart(client, `1.0.${at}`));
 
   await pushImage(client, "main/model:v1", buildModel("modelpack"));
@@ -83,7 +84,7 @@ export async function seedImages(client: Client, scale: number): Promise<Images>
   }
 
   // The reports of one source conflict with each other.
-  await eachAtOnce(12 * scale, 1, (node) => {
+  await eachAtOnce(itemsOfList * scale, 1, (node) => {
     // Every node runs `main/app:v1`, and all of them together a third of the images.
     const containers = Array.from({ length: containersOfNode }, (_, at) => ({
       digest: digests[at === 0 ? 0 : (3 * (node + at)) % digests.length] as Digest,
@@ -103,7 +104,7 @@ export async function seedImages(client: Client, scale: number): Promise<Images>
     const image = await pushExtra(`main/leaked:${at}`);
     await callApi(client, "POST", "system/blocks", { image, reason: "a leaked key" });
   });
-  await times(12, (at) => pushExtra(`main/old:${at}`));
+  await times(itemsOfList, (at) => pushExtra(`main/old:${at}`));
   await callApi(client, "DELETE", "projects/main/repositories/old");
   await times(2, async (at) => {
     await callApi(client, "POST", "projects", { project_name: `former-${at}` });

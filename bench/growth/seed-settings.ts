@@ -13,6 +13,8 @@ export interface Endpoints {
   readonly other: string;
 }
 
+/** The items of a long list in the small installation. They fill a page of the routes' calls. */
+export const itemsOfList = 6;
 /** A developer of `main`, and of no other project. */
 export const member = "user-0";
 export const cve = "CVE-2099-0001";
@@ -52,19 +54,19 @@ export async function seedSettings(client: Client, scale: number, to: Endpoints)
   }
 
   const main = await addProject("main", false);
-  await times(12, async (at) => {
+  await times(itemsOfList, async (at) => {
     const [username, project] = [`user-${at}`, `project-${at}`];
     const email = `${username}@example.com`;
     await post("users", { username, email, realname: username, password: passwordOf(username) });
     await addMember("main", username);
-    await addProject(project, at % 12 === 11);
+    await addProject(project, at % itemsOfList === 1);
     if (username !== member) await addMember(project, username);
     await addRobot("ci", "project", project);
   });
 
   await post("projects/main/webhook/policies", webhook("first", "PUSH_ARTIFACT"));
   await post("system/webhook/policies", webhook("first", "DELETE_ARTIFACT"));
-  await times(12, async (at) => {
+  await times(itemsOfList, async (at) => {
     await post("usergroups", { group_name: `group-${at}`, group_type: 3 });
     await post("labels", { name: `label-${at}`, scope: "g" });
     await post("labels", { name: `label-${at}`, scope: "p", project_id: main });
