@@ -33,7 +33,7 @@ export interface Cost {
   readonly resultSize: number;
 }
 
-/** Counts are those of the dearest round, because a busy registry's caches are often out of date. */
+/** Counts are those of the costliest round, because a busy registry's caches are often out of date. */
 export async function measure(call: Call, on: Installation, rounds: number): Promise<Cost> {
   const costs: Cost[] = [];
   while (costs.length < (call.isBulk ? 1 : rounds)) costs.push(await measureOnce(call, on));
