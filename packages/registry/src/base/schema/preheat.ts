@@ -53,7 +53,7 @@ export const preheatInstanceRequestSchema = {
     vendor: name,
     endpoint: { type: "string", maxLength: 1024 },
     auth_mode: name,
-    /** `{username, password}`, `{token}` or `{HEADER: VALUE}`. If empty, the stored one stays. */
+    /** `{username, password}`, `{token}` or `{HEADER: VALUE}`. What is empty stays as stored. */
     auth_info: {
       type: ["object", "null"],
       maxProperties: 4,

@@ -105,3 +105,19 @@ export function parseAuth(mode: string, info: AuthHeaders): Result<AuthHeaders, 
       return invalid("auth_mode must be NONE, BASIC, OAUTH or CUSTOM");
   }
 }
+
+/** Fills in the stored password or header value, if `info` has only the user's or the header's name. */
+export function withStoredSecret(
+  mode: string,
+  info: AuthHeaders,
+  stored: AuthHeaders,
+): AuthHeaders {
+  const [value = ""] = Object.values(stored);
+  const [name, ...others] = Object.keys(info);
+  if (mode === "CUSTOM" && name !== undefined && others.length === 0 && info[name] === "")
+    return { [name]: value };
+  if (mode !== "BASIC" || !info["username"] || info["password"]) return info;
+  const bytes = Uint8Array.from(atob(value.slice("Basic ".length)), (char) => char.charCodeAt(0));
+  const pair = new TextDecoder().decode(bytes);
+  return { ...info, password: pair.slice(pair.indexOf(":") + 1) };
+}

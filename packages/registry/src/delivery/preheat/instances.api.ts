@@ -35,6 +35,7 @@ import {
   parseEndpoint,
   parseVendor,
   vendorNames,
+  withStoredSecret,
 } from "./instance.core.ts";
 import { deleteInstance, saveInstance } from "./instances.ts";
 import { isEnabled, openHeaders, openProvider, type PreheatDeps } from "./open-provider.ts";
@@ -224,8 +225,10 @@ async function connectionOf(
   if (isKept && before.endpoint !== endpoint.value) {
     return err("auth_info is required if the endpoint changes");
   }
-  const stored = isKept ? await openHeaders(context.store, before) : null;
-  const headers = stored === null ? parseAuth(authMode, info) : ok(stored);
+  const mayKeep = before?.authMode === authMode && before.endpoint === endpoint.value;
+  const stored = mayKeep ? await openHeaders(context.store, before) : null;
+  const given = stored === null ? info : withStoredSecret(authMode, info, stored);
+  const headers = isKept && stored !== null ? ok(stored) : parseAuth(authMode, given);
   if (!headers.ok) return headers;
   const target = { vendor: vendor.value, endpoint: endpoint.value, headers: headers.value };
   return ok({ ...target, authMode, insecure: body.insecure === true, registryUrl });
