@@ -5,6 +5,7 @@ export { denyAnonymous } from "./api/anonymous-access.ts";
 export { scheduleState, viaRoute } from "./api/audit-state.ts";
 export { authorize } from "./api/authorization.ts";
 export { headersFor, identifyCaller } from "./api/caller.ts";
+export { withConditions } from "./api/conditions.ts";
 export { denyIfExpiring } from "./api/delegation.ts";
 export {
   type ApiFailure,
@@ -62,6 +63,7 @@ export {
   type Context,
   changeBy,
   type Encoded,
+  type ETagSource,
   type ListReply,
   projectIn,
   projectParams,

@@ -29,6 +29,7 @@ import {
   routerOptions,
   sendReply,
   withCode,
+  withConditions,
 } from "../access/index.ts";
 import {
   apiBase,
@@ -81,7 +82,10 @@ export function createManagement(
   const { store, auth, jobs } = deps;
   const originOf = createOriginOf(options.externalUrl);
   const context: Context = { env, store, auth, jobs, originOf, version: options.version };
-  const routes: readonly Route[] = [...withRecording(deps.routes), openApiRoute(() => routes)];
+  const routes: readonly Route[] = [
+    ...withRecording(withConditions(deps.routes)),
+    openApiRoute(() => routes),
+  ];
   const limits: Limits = {
     anonymous: new ResponseLimits(memoryBudget(env)),
     authenticated: new ResponseLimits(memoryBudget(env)),

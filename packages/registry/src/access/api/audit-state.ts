@@ -1,4 +1,5 @@
-// Reads an object for the audit log through its GET route, inside the transaction that changes it.
+// Reads an object through its GET route inside the transaction that changes it, for the audit log and for
+// If-Match.
 
 import { assert } from "@sampan/env";
 import { isObject, tryParseJsonObject } from "@sampan/env/parse";
@@ -27,9 +28,9 @@ export function viaRoute(operation: string): ReadState {
   };
 }
 
-function storeOver(reader: Reader): Store {
+function storeOver(reader: Reader | Snapshot): Store {
   const refuse = (): never => {
-    throw new Error("a state for the audit log can use only the reads of a transaction");
+    throw new Error("the state of an object can use only the reads of a transaction");
   };
   const snapshot: Snapshot = {
     startTs: reader.startTs,
@@ -38,7 +39,7 @@ function storeOver(reader: Reader): Store {
     scan: (range, options) => reader.scan(range, options),
     scanLatin1: refuse,
     scanJoined: refuse,
-    count: refuse,
+    count: "count" in reader ? (range, options) => reader.count(range, options) : refuse,
     release: () => {},
   };
   return { snapshot: async () => snapshot, transact: refuse, outlive: refuse, close: refuse };

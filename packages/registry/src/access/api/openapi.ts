@@ -2,6 +2,7 @@
 // version 3.1, whose schemas are plain JSON Schema like those of the routes.
 
 import { apiBase, errorsSchema } from "../../base/index.ts";
+import { recordRouteOf } from "./conditions.ts";
 import { type Access, type Route, reply, route } from "./route.ts";
 
 /** The route that serves the document. `routes` returns all routes, including this one. */
@@ -21,7 +22,10 @@ function openApiOf(routes: readonly Route[], version: string): object {
   const paths: Record<string, Record<string, object>> = {};
   for (const each of routes) {
     const path = each.path.replace(/:(\w+)/g, "{$1}").replace("*", "{file}");
-    paths[path] = { ...paths[path], [each.method.toLowerCase()]: operationOf(each) };
+    paths[path] = {
+      ...paths[path],
+      [each.method.toLowerCase()]: operationOf(each, recordRouteOf(each, routes)),
+    };
   }
   return {
     openapi: "3.1.0",
@@ -40,9 +44,13 @@ function openApiOf(routes: readonly Route[], version: string): object {
   };
 }
 
-function operationOf(route: Route): object {
+function operationOf(route: Route, record: Route | null): object {
   const { params, query, body, reply } = route.schema;
-  const parameters = [...parametersIn("path", params), ...parametersIn("query", query)];
+  const parameters = [
+    ...parametersIn("path", params),
+    ...parametersIn("query", query),
+    ...(record === null ? [] : [ifMatchOf(record)]),
+  ];
   return {
     operationId: route.operation,
     description: `Requires ${needsOf(route.access)}.`,
@@ -59,6 +67,17 @@ function operationOf(route: Route): object {
         content: json({ $ref: "#/components/schemas/Errors" }),
       },
     },
+  };
+}
+
+function ifMatchOf({ operation }: Route): object {
+  const description = `The ETag of ${operation}. The request fails with 412 if it has changed.`;
+  return {
+    name: "If-Match",
+    in: "header",
+    required: false,
+    description,
+    schema: { type: "string" },
   };
 }
 

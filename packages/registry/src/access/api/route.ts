@@ -121,6 +121,19 @@ export type Audit =
 /** Reads an object in the form that the API shows. Returns null if it does not exist. */
 export type ReadState = (reader: Reader, call: RouteCall) => Promise<unknown>;
 
+export interface RecordRoute {
+  readonly operation: string;
+  /** Returns the GET route's path parameters, if the request has them elsewhere. */
+  readonly paramsOf?: (request: ApiRequest) => object;
+}
+
+export interface ETagSource {
+  /** The only fields that the ETag covers, of the body or of each of its items. */
+  readonly fields?: readonly string[];
+  /** Replaces a handler that does other IO than the reads of a transaction. */
+  readonly state?: ReadState;
+}
+
 export interface RouteCall {
   readonly context: Context;
   readonly request: ApiRequest;
@@ -147,6 +160,13 @@ interface Row {
   readonly access: Access;
   /** A GET route has it only if it changes something, as when a browser signs in or out. */
   readonly audit?: Audit;
+  /**
+   * The GET route whose ETag the request may send in If-Match (conditions.ts). For a PUT, PATCH or DELETE
+   * whose audit has a `state`, the default is the one on the same path, or else on the parent path.
+   */
+  readonly record?: RecordRoute | null;
+  /** For the GET route of a record, if its ETag cannot come from the whole body and the handler. */
+  readonly etag?: ETagSource;
   /**
    * Also accepts a form body. Set it only where the browser's stored credentials are not used
    * (cross-site.ts).

@@ -15,6 +15,8 @@ const errorCodes = [
   "second-factor-code",
   "second-factor-enrol",
   "cross-site",
+  // The record no longer has the ETag in If-Match.
+  "record-changed",
 ] as const;
 
 export type ErrorCode = (typeof errorCodes)[number];

@@ -45,6 +45,7 @@ export * from "./project-visibility.ts";
 export * from "./pull-command.ts";
 export * from "./pull-secret.ts";
 export * from "./quota.ts";
+export * from "./record-content.ts";
 export * from "./registry.ts";
 export * from "./replication.ts";
 export * from "./report-csv.ts";

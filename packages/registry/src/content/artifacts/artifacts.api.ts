@@ -143,6 +143,7 @@ export const artifactRoutes = [
     path: artifactPath,
     access: { project: "artifact:delete" },
     audit: "artifact",
+    record: { operation: "listTags" },
     schema: { params: artifactParams, query: permanentQuery, reply: purgedSchema },
     handle: remove,
   }),

@@ -81,6 +81,7 @@ export const executionRoutes = [
     path: one,
     access: { project: "preheat-policy:update" },
     audit: { resource: "preheat-policy", state: viaRoute("GetPolicy") },
+    record: null,
     schema: { params, body: stopPreheatSchema },
     async handle(context, request) {
       const found = await executionIn(context, request);

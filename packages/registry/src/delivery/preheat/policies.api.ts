@@ -114,6 +114,7 @@ export const policyRoutes = [
     // Harbor has no separate permission to run a policy, and ignores the body.
     access: { project: "preheat-policy:read" },
     audit,
+    record: { operation: "GetPolicy" },
     schema: { params: policyParams },
     async handle(context, request, deps: PreheatDeps) {
       const found = await policyIn(context, request);

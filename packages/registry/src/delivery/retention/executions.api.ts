@@ -78,6 +78,7 @@ export const executionRoutes = [
     method: "POST",
     path: all,
     audit: "job",
+    record: { operation: "getRetention" },
     schema: { params: policyParams, body: startRetentionSchema },
     ...withPolicy("update", start),
   }),

@@ -3,8 +3,10 @@
 import type { Snapshot } from "@sampan/kv/txn";
 import {
   type Assignment,
+  type ETagSource,
   findRoles,
   type Identity,
+  projectIn,
   seenRepositories,
   subjectIn,
   withOwnPermissions,
@@ -45,6 +47,15 @@ export async function apiProjects(
   });
   return Promise.all(shown);
 }
+
+/** A project's ETag covers its settings, but not its content or the caller's role. */
+export const projectETag: ETagSource = {
+  fields: ["project_id", "metadata", "cve_allowlist", "mirror_host", "virtual_members"],
+  async state(reader, { request }) {
+    const project = projectIn(request);
+    return { ...projectBody(project), ...(await apiRouting(reader, project, request.identity)) };
+  },
+};
 
 function projectBody(project: Project): ApiProject {
   return {

@@ -74,7 +74,7 @@ import {
 import { createProjectWithDefaults } from "../system-policy/defaults.ts";
 import { apiMinimums } from "../system-policy/policies.api.ts";
 import { denyWeakening } from "../system-policy/weakening.api.ts";
-import { apiProjects } from "./project.api.ts";
+import { apiProjects, projectETag } from "./project.api.ts";
 import { deletionQuery, removeProject } from "./project-contents.api.ts";
 
 const base = "/api/v2.0/projects";
@@ -148,6 +148,7 @@ export const projectRoutes = [
     method: "GET",
     path: one,
     access: { project: "project:read", filtered: true },
+    etag: projectETag,
     schema: { params: projectParams, reply: projectSchema },
     async handle(context, request) {
       const project = projectIn(request);

@@ -96,6 +96,7 @@ export const rulesRoutes = [
     path: following,
     access: { project: "project:update" },
     audit: "project",
+    record: { operation: "sampanGetProjectFollowing" },
     schema: { params: projectParams, body: followRequestSchema },
     async handle(context, request) {
       const project = projectIn(request);
@@ -120,6 +121,7 @@ export const rulesRoutes = [
     path: following,
     access: { project: "project:update" },
     audit: "project",
+    record: { operation: "sampanGetProjectFollowing" },
     schema: { params: projectParams },
     handle: (context, request) =>
       change(context, projectIn(request), (transaction, project) =>

@@ -13,6 +13,7 @@ import {
   failed,
   projectIn,
   projectParams,
+  type ReadState,
   read,
   reply,
   route,
@@ -75,14 +76,12 @@ const params = {
 } as const;
 type Params = XStatic<typeof params>;
 
-const audit: Audit = {
-  resource: "scanner",
-  // The GET route would also contact the scanner.
-  async state(reader, { request }) {
-    const scanner = await findRegistration(reader, (request.params as { scanner: string }).scanner);
-    return scanner && apiScanner(scanner, await findShownDefault(reader));
-  },
+/** The GET route would also contact the scanner. */
+const state: ReadState = async (reader, { request }) => {
+  const scanner = await findRegistration(reader, (request.params as Params).scanner);
+  return scanner && apiScanner(scanner, await findShownDefault(reader));
 };
+const audit: Audit = { resource: "scanner", state };
 
 export const scannerRoutes = [
   route({
@@ -133,6 +132,7 @@ export const scannerRoutes = [
     method: "GET",
     path: one,
     access: { system: "scanner:read" },
+    etag: { state },
     schema: { params, reply: scannerSchema },
     async handle(context, request) {
       const found = await find(context, request.params);
@@ -214,6 +214,10 @@ export const scannerRoutes = [
     method: "GET",
     path: ofProject,
     access: { project: "scanner:read", filtered: true },
+    etag: {
+      fields: ["uuid"],
+      state: (reader, { request }) => findProjectScanner(reader, projectIn(request).name),
+    },
     schema: { params: projectParams, reply: scannerSchema },
     /** As in Harbor, this needs a login even in a public project. */
     async handle(context, request) {

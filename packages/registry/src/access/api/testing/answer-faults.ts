@@ -3,6 +3,7 @@
 
 import test from "node:test";
 import { Ajv } from "ajv";
+import { errorCodeOf } from "../../../base/schema/index.ts";
 import type { Route } from "../route.ts";
 import { type Exchange, formats, harborFileMissing, readHarborFile } from "./harbor-file.ts";
 import { routes } from "./routes.ts";
@@ -32,10 +33,12 @@ export function answerFaults(exchange: Exchange): readonly string[] {
     ({ route, pattern }) => route.method === exchange.method && pattern.test(path),
   );
   const own = found === undefined ? [] : ownFaults(found, exchange);
-  // Some Sampan-only paths also match a pattern of Harbor's, and Harbor has no permanent deletion.
+  // Some Sampan-only paths also match a pattern of Harbor's, and Harbor has no permanent deletion
+  // and no conditional requests.
   const isHarbors =
     found?.route.operation.startsWith("sampan") !== true &&
-    !exchange.url.includes("permanent=true");
+    !exchange.url.includes("permanent=true") &&
+    errorCodeOf(exchange.headers) !== "record-changed";
   return isHarbors ? [...own, ...(harborFile?.faults(exchange) ?? [])] : own;
 }
 

@@ -143,12 +143,13 @@ interface Answer {
 /** `fetch` costs twice as much, and there are thousands of requests. */
 function send(
   { port, agent }: Reached,
-  { method, path, body }: SampleRequest,
+  { method, path, body, headers: given }: SampleRequest,
   authorization: string | null,
 ): Promise<Answer> {
   const headers = {
     ...(authorization === null ? {} : { Authorization: authorization }),
     ...(body === null ? {} : { "Content-Type": "application/json" }),
+    ...given,
   };
   return new Promise((resolve, reject) => {
     const going = request({ host: "127.0.0.1", port, agent, method, path, headers });

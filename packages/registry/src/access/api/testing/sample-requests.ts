@@ -12,6 +12,7 @@ export interface SampleRequest {
   readonly method: string;
   readonly path: string;
   readonly body: string | null;
+  readonly headers?: Readonly<Record<string, string>>;
 }
 
 /** The resources that the test created. `project` is a name, and the others are ids. */

@@ -22,6 +22,7 @@ import {
   projectIn,
   projectParams,
   type ReachableProject,
+  type ReadState,
   reachedIn,
   read,
   reply,
@@ -70,13 +71,13 @@ const listQuery = {
   properties: pageQuery,
 } as const;
 
-const audit: Audit = {
-  resource: "repository",
-  async state(reader, { request }) {
-    const name = repositoryIn(projectIn(request), (request.params as RepositoryParams).repository);
-    return name === null ? null : { description: (await readDescriptions(reader, [name]))[0] };
-  },
+const state: ReadState = async (reader, { request }) => {
+  const name = repositoryIn(projectIn(request), (request.params as RepositoryParams).repository);
+  if (name === null) return null;
+  const [description] = await readDescriptions(reader, [name]);
+  return { description: description || undefined };
 };
+const audit: Audit = { resource: "repository", state };
 
 export const repositoryRoutes = [
   route({
@@ -105,6 +106,7 @@ export const repositoryRoutes = [
     method: "GET",
     path: repositoryPath,
     access: { project: "repository:read" },
+    etag: { fields: ["description"], state },
     schema: { params: repositoryParams, reply: repositorySchema },
     handle: async (context, request) =>
       read(context, async (reader) => {

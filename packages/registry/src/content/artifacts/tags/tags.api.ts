@@ -56,6 +56,7 @@ export const tagRoutes = [
     method: "GET",
     path: tags,
     access: { project: "tag:list" },
+    etag: { fields: ["name"] },
     schema: { params: artifactParams, query: listQuery, reply: arrayOf(tagSchema) },
     handle: list,
   }),

@@ -1,11 +1,6 @@
 // Every changing route is audited, and none can put a secret into the log.
 
 import { deepEqual, ok } from "node:assert/strict";
-import { generateKeyPairSync } from "node:crypto";
-import { once } from "node:events";
-import { readFileSync } from "node:fs";
-import { createServer } from "node:http";
-import type { AddressInfo } from "node:net";
 import test from "node:test";
 import type { Store } from "@sampan/kv/txn";
 import { type ApiRequest, type Context, type Route, reply } from "../../../access/api/route.ts";
@@ -14,9 +9,10 @@ import { withRegistry } from "../../../access/api/testing/matrix-world.ts";
 import { routes } from "../../../access/api/testing/routes.ts";
 import { withAuth } from "../../../access/auth/testing/auth-world.ts";
 import { outboxRows } from "../../../base/events/tables.ts";
-import { type ApiEvent, apiBase, changeText } from "../../../base/schema/index.ts";
+import { type ApiEvent, changeText } from "../../../base/schema/index.ts";
 import { fullEvent } from "../event.api.ts";
 import { withRecording } from "./recording.api.ts";
+import { readScript } from "./testing/script.ts";
 
 const audited = routes.filter(({ method, audit }) => method !== "GET" && audit);
 
@@ -81,39 +77,13 @@ test("every changing route is logged without secrets, even if its handler writes
     }
   }));
 
-/** With this response, the peer passes for a registry, a scanner and a preheat provider. */
-const peerResponse = JSON.stringify({
-  scanner: { name: "a", vendor: "a", version: "1" },
-  capabilities: [
-    {
-      consumes_mime_types: ["application/vnd.docker.distribution.manifest.v2+json"],
-      produces_mime_types: ["application/vnd.security.vulnerability.report; version=1.1"],
-    },
-  ],
-});
-
 test("real requests are logged with their client, and with the old and new values", (t) =>
   withRegistry(async ({ store, send, lines }) => {
-    const peer = createServer((_, response) => {
-      response.setHeader("Docker-Distribution-API-Version", "registry/2.0").end(peerResponse);
-    });
-    await once(peer.listen(0, "127.0.0.1"), "listening");
-    t.after(() => peer.close().closeAllConnections());
-    const { publicKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
-    const file = new URL(
-      "../../../../src/operation/audit/recording/testdata/requests.txt",
-      import.meta.url,
-    );
-    const script = readFileSync(file, "utf8")
-      .replaceAll("{peer}", `http://127.0.0.1:${(peer.address() as AddressInfo).port}`)
-      .replaceAll("{key}", JSON.stringify(publicKey.export({ type: "spki", format: "pem" })));
     await takeEntries(store);
     const wrong: string[] = [];
     let id = "";
-    for (const line of script.split("\n").filter((each) => /^\w/.test(each))) {
-      const [, method = "", target = "", body = null, expected = ""] =
-        /^(\w+) (\S+)(?: (.+))? => (.+)$/.exec(line.replaceAll("{id}", id)) ?? [];
-      const path = target.startsWith("/v2/") ? target : apiBase + target;
+    for (const requestWith of await readScript(t)) {
+      const { method, path, body, expected } = requestWith(id);
       const response = await send({ method, path, body }, admin);
       id = response.headers.get("location")?.split("/").at(-1) ?? id;
       const entries = await takeEntries(store);
@@ -126,10 +96,10 @@ test("real requests are logged with their client, and with the old and new value
       const hasClient = entries.every(
         (entry) => entry.client_address === "127.0.0.1" && entry.credential === "password:1",
       );
-      if (response.status >= 300) wrong.push(`${method} ${target}: ${response.text}`);
-      else if (!hasClient) wrong.push(`${method} ${target} has no client: ${text}`);
+      if (response.status >= 300) wrong.push(`${method} ${path}: ${response.text}`);
+      else if (!hasClient) wrong.push(`${method} ${path} has no client: ${text}`);
       else if (!text.includes(expected) || /canary/i.test(text))
-        wrong.push(`${method} ${target}: ${text}`);
+        wrong.push(`${method} ${path}: ${text}`);
     }
     deepEqual([...wrong, ...lines.filter((line) => line.includes("audit log"))], []);
   }));

@@ -85,6 +85,10 @@ export const executionRoutes = [
     path: base,
     access: { system: "replication:create" },
     audit: "replication",
+    record: {
+      operation: "getReplicationPolicy",
+      paramsOf: ({ body }) => ({ policy: (body as { policy_id: number }).policy_id }),
+    },
     schema: { body: startReplicationSchema },
     async handle(context, { body, identity }, replication: Replication) {
       const started = await replication.start(body.policy_id, requestActor(context, identity));
