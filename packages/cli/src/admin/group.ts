@@ -71,8 +71,10 @@ const adopt = verb({
     "Give a group of an earlier LDAP directory or OIDC issuer, with its roles, to the one in use.",
   examples: ["sampan group adopt cn=qa,dc=example,dc=com"],
   async run(call, name) {
-    const { id, group_name } = await findGroup(call.server, name);
+    const group = await findGroup(call.server, name);
+    const { id, group_name } = group;
     await call.server.demand("PUT /usergroups/:group", {
+      basedOn: group,
       params: { group: id },
       body: { group_name, sampan_issuer: "" },
     });

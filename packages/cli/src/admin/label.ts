@@ -78,6 +78,7 @@ const update = verb<ScopeOptions & LabelFields & { name?: string }>({
     const label = await findLabel(server, given, options.project);
     const { name = given, color = label.color, description = label.description } = options;
     await server.demand("PUT /labels/:label", {
+      basedOn: label,
       params: { label: label.id ?? 0 },
       body: { ...label, name, color, description },
     });

@@ -126,6 +126,7 @@ const update = verb<MemberOptions & { role?: string; allRepositories?: boolean }
       repositories: allRepositories ? [] : repository,
     };
     await call.server.demand("PUT /projects/:project/members/:member", {
+      basedOn: member,
       params: { project, member: member.id },
       body: change,
     });

@@ -122,6 +122,7 @@ const update = verb<RoleOptions>({
       ? await permissionsAfter(call, before.permissions)
       : undefined;
     const { body: after } = await call.server.demand("PUT /roles/:role", {
+      basedOn: before,
       params: { role: before.id },
       body: { name, description, permissions },
     });

@@ -129,6 +129,7 @@ const update = verb<
     if (disable === true) rejectUnused({ "--enable": enable }, "with --disable");
     const before = await findScanner(call.server, given);
     await call.server.demand("PUT /scanners/:scanner", {
+      basedOn: before,
       params: { scanner: before.uuid },
       body: {
         name: name ?? given,

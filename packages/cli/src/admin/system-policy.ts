@@ -61,8 +61,8 @@ async function change(
   name: SystemPolicyName,
   edit: (policy: Policy) => BodyOf<"PUT /system/policies/defaults">,
 ) {
-  const body = edit(await readPolicy(call, name));
-  await call.server.demand(`PUT /system/policies/${name}`, { body });
+  const basedOn = await readPolicy(call, name);
+  await call.server.demand(`PUT /system/policies/${name}`, { body: edit(basedOn), basedOn });
   await show(call, name);
 }
 

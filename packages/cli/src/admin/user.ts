@@ -113,6 +113,7 @@ const update = verb<{ email?: string; fullName?: string; comment?: string }>({
     const { email = user.email, fullName = user.realname, comment = user.comment } = call.options;
     const profile = { email, realname: fullName, comment };
     await call.server.demand("PUT /users/:user", {
+      basedOn: user,
       params: { user: user.user_id ?? 0 },
       body: profile,
     });

@@ -193,7 +193,10 @@ apply only to a new schedule.`,
       }
 
       const method = before === null ? "POST" : "PUT";
-      await call.server.demand(`${method} ${path}/schedule`, { body: { schedule, parameters } });
+      await call.server.demand(`${method} ${path}/schedule`, {
+        body: { schedule, parameters },
+        basedOn: before === null ? undefined : found,
+      });
       const ifNew = detailsOf({ ...work.defaults, ...given });
       for (const [name, value] of Object.entries(isSet ? details : {})) {
         if (value === ifNew[name]) continue;

@@ -2,13 +2,20 @@
 
 import { tryParseJson } from "@sampan/env/parse";
 import type { HttpResponse } from "@sampan/oci/remote";
-import type { AnyParts, Endpoint, ReplyOf, RequestOf, Rest } from "@sampan/registry/api";
+import {
+  type AnyParts,
+  type Endpoint,
+  hasSameContent,
+  type ReplyOf,
+  type RequestOf,
+  type Rest,
+} from "@sampan/registry/api";
 import { CommandFailure } from "../../failure.ts";
 import type { Terminal } from "../../terminal.ts";
 import { type CredentialOptions, type Credentials, findCredentials } from "./credentials.ts";
 import { lastServer } from "./known-server.ts";
 import { lineOf } from "./paths.ts";
-import { describeErrorResponse, unreachable } from "./server-errors.ts";
+import { describeErrorResponse, recordChanged, unreachable } from "./server-errors.ts";
 import { createWarningPrinter, type WarningPrinter } from "./server-warnings.ts";
 import {
   type ApiRequest,
@@ -42,6 +49,10 @@ export interface RequestOptions {
   readonly subject?: string | undefined;
   /** The body for a route that takes none in Sampan, but requires one in Harbor. */
   readonly harborBody?: object;
+  /** The record that the command has read and acts on. The request fails if it has changed since. */
+  readonly basedOn?: object | null | undefined;
+  /** The GET route of that record, if it is not on the request's path. */
+  readonly recordPath?: string;
 }
 
 /** The parts that the route has, and further options. */
@@ -140,8 +151,12 @@ export function createServerClient(
   };
   const ask = async <Body>(endpoint: Endpoint, parts: Parts = {}) => {
     const { method, path } = lineOf(endpoint, parts);
+    const { basedOn, recordPath = path } = parts;
+    const condition =
+      basedOn === undefined ? {} : conditionOn(await send("GET", recordPath), basedOn);
+    const options = { ...parts, headers: { ...parts.headers, ...condition } };
     // The compiler has compared the route's handler with the type of its reply.
-    return (await send(method, path, parts.body ?? parts.harborBody, parts)) as Answer<Body>;
+    return (await send(method, path, parts.body ?? parts.harborBody, options)) as Answer<Body>;
   };
   const streaming = createTransport(streamStallMs, tls);
   const download = async (endpoint: Endpoint, { body, signal, ...parts }: AnyParts & Abortable) => {
@@ -168,6 +183,20 @@ export function createServerClient(
     },
     refused,
   };
+}
+
+/**
+ * Commands find most records in a list, which has no ETag for each, so the record is read again. Harbor
+ * sends no ETag, and a caller that may not read the record gets none; the request is then unconditional.
+ */
+function conditionOn(
+  current: Answer<unknown>,
+  basedOn: object | null,
+): Readonly<Record<string, string>> {
+  const etag = current.ok ? current.headers.get("etag") : null;
+  if (!etag) return {};
+  if (!hasSameContent(current.body, basedOn)) throw new CommandFailure(recordChanged);
+  return { "if-match": etag };
 }
 
 /** Returns the first of: the flag, SAMPAN_URL, the last login, the address of `sampan up`. */

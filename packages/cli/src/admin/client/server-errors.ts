@@ -48,6 +48,9 @@ export function unreachable(url: string, error: unknown): string {
   }
 }
 
+export const recordChanged =
+  "nothing was done, because the record was changed while this command ran; check it, then try again";
+
 /** Describes an error response. `to.user` is null for an anonymous request. */
 export function describeErrorResponse(
   answer: ApiResponse,
@@ -55,6 +58,7 @@ export function describeErrorResponse(
 ): string {
   const message = printable(errorText(answer.body));
   const { status } = answer;
+  if (codeOf(answer) === "record-changed") return recordChanged;
   switch (status) {
     case 401:
       // The password was correct, so the server's message has the cause.

@@ -80,6 +80,7 @@ const update = verb<InstanceOptions & { address?: string; enable?: boolean; disa
     if (disable === true) rejectUnused({ "--enable": enable }, "with --disable");
     const before = await readInstance(call, name);
     await call.server.demand("PUT /p2p/preheat/instances/:instance", {
+      basedOn: before,
       params: { instance: name },
       body: {
         ...(await changed(call, before)),

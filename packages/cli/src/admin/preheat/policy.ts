@@ -125,7 +125,7 @@ const update = verb<PolicyOptions>({
     const params = { project, policy: name };
     const { body: before } = await call.server.demand(`GET ${preheatRoute}`, { params });
     const policy = await changed(call, project, before);
-    await call.server.demand(`PUT ${preheatRoute}`, { params, body: policy });
+    await call.server.demand(`PUT ${preheatRoute}`, { basedOn: before, params, body: policy });
     const { line, json } = await matchesOf(call, project, policy);
     printDone(call, {
       text: `updated preheat policy ${name}${line}`,

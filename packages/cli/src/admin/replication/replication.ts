@@ -194,6 +194,7 @@ ${patternNotes}`,
       );
     }
     await call.server.demand("PUT /replication/policies/:policy", {
+      basedOn: before,
       params: { policy: before.id },
       body,
     });

@@ -11,6 +11,7 @@ import { rejectUnused } from "../../input.ts";
 import { openTable, printable, printJson, warn } from "../../output.ts";
 import { createdId, parseId, stateOf, warnIfPaused } from "../client/executions.ts";
 import { findIn, pagesOf, printList, printRows } from "../client/lists.ts";
+import { lineOf } from "../client/paths.ts";
 import { confirm, printDone, yesOption } from "../client/results.ts";
 import { wholeSeconds } from "../client/times.ts";
 import { type Call, type Verb, verb } from "../client/verb.ts";
@@ -119,7 +120,9 @@ undo a run with: sampan trash restore PROJECT --retention EXECUTION`,
 
     const body = { dry_run: dryRun };
     const params = paramsOf(policy);
-    const id = createdId(await call.server.demand(`POST ${executionsRoute}`, { params, body }));
+    const recordPath = lineOf("GET /retentions/:policy", { params }).path;
+    const request = { params, body, basedOn: policy, recordPath };
+    const id = createdId(await call.server.demand(`POST ${executionsRoute}`, request));
     await warnIfPaused(call, "retention");
     const name = `${dryRun ? "dry run" : "execution"} ${id}`;
     if (wait === false) return printDone(call, { text: `started ${name}`, json: { id }, name: id });

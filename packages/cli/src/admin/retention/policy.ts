@@ -38,12 +38,15 @@ export async function requirePolicy(call: Call, project: string): Promise<ApiRet
 /** Returns the fields for the command's JSON. */
 export async function savePolicy(
   { server, terminal }: Call,
-  policy: ApiRetentionPolicy,
+  basedOn: ApiRetentionPolicy,
+  change: Partial<ApiRetentionPolicy>,
 ): Promise<Partial<ApiSavedRetention>> {
+  const policy = { ...basedOn, ...change };
   const { headers, body } =
     policy.id === undefined
       ? await server.demand("POST /retentions", { body: policy, headers: preferEmptied })
       : await server.demand("PUT /retentions/:policy", {
+          basedOn,
           params: { policy: policy.id },
           body: policy,
           headers: preferEmptied,

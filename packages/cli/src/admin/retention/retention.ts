@@ -83,7 +83,7 @@ a time, or a duration such as 2w that counts from the push.`,
     const rule = ruleOf(call.options);
     const policy = await readPolicy(call, project);
     const rules = [...(policy.rules ?? []), rule];
-    const saved = await savePolicy(call, { ...policy, rules });
+    const saved = await savePolicy(call, policy, { rules });
     const { line, json } = await countMatches(
       call,
       project,
@@ -128,8 +128,7 @@ function ruleVerb(
           `project ${project} has no retention rule ${number}; see: sampan retention show ${project}`,
         );
       }
-      const saved = await savePolicy(call, {
-        ...policy,
+      const saved = await savePolicy(call, policy, {
         rules: before.toSpliced(number - 1, 1, ...change(rule)),
       });
       printDone(call, {
@@ -173,7 +172,7 @@ retained artifact that no rule retains.`,
         trigger: retentionTrigger(parseSchedule(schedule).cron ?? ""),
       }),
     };
-    await savePolicy(call, policy);
+    await savePolicy(call, before, policy);
     const title = `updated the retention policy of ${project}`;
     printObject(call, { title, facts: settingsOf(policy), json: policy });
   },
@@ -188,7 +187,10 @@ const remove = verb({
   async run(call: Call<{ yes?: boolean }>, project) {
     const policy = await requirePolicy(call, project);
     await confirm(call, `The retention policy of ${project} and its history will be deleted.`);
-    await call.server.demand("DELETE /retentions/:policy", { params: { policy: policy.id ?? 0 } });
+    await call.server.demand("DELETE /retentions/:policy", {
+      basedOn: policy,
+      params: { policy: policy.id ?? 0 },
+    });
     printDone(call, { text: `deleted the retention policy of ${project}`, json: { project } });
   },
 });

@@ -172,7 +172,11 @@ To change the expiry date, use: sampan robot renew`,
     const { id = 0, name = given } = robot;
     const permissions = permissionsAfter(robot, call.options);
     const changed = { ...robot, permissions, description: description ?? robot.description ?? "" };
-    await call.server.demand("PUT /robots/:robot", { params: { robot: id }, body: changed });
+    await call.server.demand("PUT /robots/:robot", {
+      basedOn: robot,
+      params: { robot: id },
+      body: changed,
+    });
     const rights = Object.entries(describePermissions(changed)).map(
       ([where, what]) => `${where}: ${what}`,
     );
@@ -229,6 +233,7 @@ const renew = verb<{ expires?: number }>({
     // Harbor counts the duration in whole days from the creation time.
     const duration = expires === -1 ? -1 : daysSince(robot.creation_time) + expires;
     await call.server.demand("PUT /robots/:robot", {
+      basedOn: robot,
       params: { robot: id },
       body: { ...robot, duration },
     });
@@ -300,6 +305,7 @@ function switchVerb(name: string, disable: boolean) {
       const robot = await findRobot(call.server, given);
       const { id = 0, name: fullName = given } = robot;
       await call.server.demand("PUT /robots/:robot", {
+        basedOn: robot,
         params: { robot: id },
         body: { ...robot, disable },
       });

@@ -168,6 +168,7 @@ const update = verb<PolicyOptions & { address?: string; target?: string; enable?
       targets[index] = await targetOf(options, address ?? target.address, target);
     }
     await call.server.demand(`PUT ${route}`, {
+      basedOn: policy,
       params,
       body: {
         ...policy,
@@ -219,7 +220,11 @@ const addTarget = verb<TargetOptions>({
   async run(call, project, name, address) {
     const { route, params, policy } = await findWebhook(call, project, name);
     const targets = [...policy.targets, await targetOf(call.options, address)];
-    await call.server.demand(`PUT ${route}`, { params, body: { ...policy, targets } });
+    await call.server.demand(`PUT ${route}`, {
+      basedOn: policy,
+      params,
+      body: { ...policy, targets },
+    });
     const text = `added target ${targets.length} to webhook ${name}`;
     printDone(call, { text, json: { project, name, target: targets.length } });
   },
@@ -241,6 +246,7 @@ const removeTarget = verb<{ yes?: boolean }>({
     }
     await confirm(call, `The target ${target.address} and its backlog will be removed.`);
     await call.server.demand(`PUT ${route}`, {
+      basedOn: policy,
       params,
       body: { ...policy, targets: policy.targets.toSpliced(index, 1) },
     });
