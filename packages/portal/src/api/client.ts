@@ -46,6 +46,27 @@ export class ApiError extends Error {
   }
 }
 
+export interface ChangedValue {
+  readonly label: string;
+  /** The old and the new value. */
+  readonly text: string;
+}
+
+/** No request was sent, because the record is no longer what the page has shown (records.ts). */
+export class RecordChangedError extends Error {
+  readonly summary: string;
+  readonly changes: readonly ChangedValue[];
+  /** What the user can do next. */
+  readonly hint: string;
+
+  constructor(summary: string, changes: readonly ChangedValue[], hint: string) {
+    super([summary, ...changes.map(({ label, text }) => `${label}: ${text}`), hint].join("\n"));
+    this.summary = summary;
+    this.changes = changes;
+    this.hint = hint;
+  }
+}
+
 /** Returns true if the same request would fail again, for example because its target was deleted. */
 export function isRejected(error: Error | null): boolean {
   return error instanceof ApiError && [400, 401, 403, 404].includes(error.status);

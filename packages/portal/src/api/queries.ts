@@ -181,6 +181,7 @@ export function notify(
     message,
     color,
     className: "wrap-anywhere",
+    style: { whiteSpace: "pre-line" },
     closeButtonProps: { "aria-label": commonText("close") },
     autoClose: color === "green" && successMs,
   });

@@ -39,6 +39,11 @@ export function useProject(): ProjectScope {
   return required(use(ProjectContext), "useProject");
 }
 
+/** For pages that a project and the system share. Only administrators reach those of the system. */
+export function useCan(): ProjectScope["can"] {
+  return use(ProjectContext)?.can ?? (() => true);
+}
+
 function required<Value>(value: Value | null, hook: string): Value {
   if (value === null) throw new Error(`${hook} was called outside its provider`);
   return value;

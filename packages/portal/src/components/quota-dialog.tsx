@@ -2,7 +2,8 @@
 
 import { Alert } from "@mantine/core";
 import { type ReactNode, useState } from "react";
-import { send } from "../api/client.ts";
+import { useShown } from "../api/edits.ts";
+import { saveFields } from "../api/records.ts";
 import { defineMessages } from "../i18n/messages.ts";
 import { useCommonText } from "../i18n/shared-messages.ts";
 import { FormDialog } from "./dialogs.tsx";
@@ -66,11 +67,14 @@ export function ProjectQuotaDialog({
 }: { readonly id: number } & Omit<QuotaDialogProps, "description" | "save">): ReactNode {
   const t = useText();
   const { bytes } = useFormats();
+  const shown = useShown({ hard: { storage: props.limit } });
   return (
     <QuotaDialog
       {...props}
       description={t("projectHint", { used: bytes(props.used) })}
-      save={(storage) => send("PUT /quotas/:id", { params: { id }, body: { hard: { storage } } })}
+      save={(storage) =>
+        saveFields("PUT /quotas/:id", { params: { id }, shown, body: { hard: { storage } } })
+      }
     />
   );
 }

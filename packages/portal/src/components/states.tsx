@@ -4,10 +4,12 @@ import { Alert, Button, Skeleton, Stack, Text, ThemeIcon } from "@mantine/core";
 import type { UseQueryResult } from "@tanstack/react-query";
 import { CircleAlert, Clock, type LucideIcon } from "lucide-react";
 import type { ReactNode } from "react";
+import { RecordChangedError } from "../api/client.ts";
 import { describeError } from "../api/queries.ts";
 import { useCommonText } from "../i18n/shared-messages.ts";
 import { useIsOverdue } from "./clock.ts";
 import { useFormats } from "./values.tsx";
+import { ConflictAlert } from "./conflict-alert.tsx";
 
 export interface EmptyStateProps {
   readonly icon: LucideIcon;
@@ -57,6 +59,7 @@ export interface ErrorAlertProps {
 export function ErrorAlert({ error, title, onRetry }: ErrorAlertProps): ReactNode {
   const t = useCommonText();
   if (error === null) return null;
+  if (error instanceof RecordChangedError) return <ConflictAlert error={error} />;
   return (
     <Alert color="red" icon={<CircleAlert size={18} />} title={title} className="wrap-anywhere">
       {describeError(error)}

@@ -26,14 +26,14 @@ const tabs = [
   { path: "robots", label: "robots", needs: "robot:list" },
   { path: "security", label: "security", needs: "configuration:read" },
   { path: "signers", label: "signers", needs: "member:list" },
-  { path: "labels", label: "labels", needs: "label:create" },
+  { path: "labels", label: "labels", needs: ["label:create", "label:update", "label:delete"] },
   { path: "immutable-tags", label: "immutableTags", needs: "immutable-tag:list" },
   { path: "retention", label: "retention", needs: "tag-retention:read" },
   { path: "trash", label: "trash", needs: "repository:push" },
   { path: "webhooks", label: "webhooks", needs: "notification-policy:list" },
   { path: "preheat", label: "preheat", needs: "preheat-policy:list" },
   { path: "audit-log", label: "auditLog", needs: "log:list" },
-  { path: "settings", label: "settings", needs: "project:update" },
+  { path: "settings", label: "settings", needs: ["project:update", "project:delete"] },
 ] as const;
 
 /** The other tabs concern content, of which a virtual project has none. */
@@ -76,7 +76,8 @@ export function ProjectTabs(): ReactNode {
   const { project, can } = useProject();
   const active = useLocation().pathname.split("/")[3] ?? "";
   const allowed = tabs.filter(
-    ({ path, needs }) => can(needs) && (!project.virtual_members || virtualTabs.includes(path)),
+    ({ path, needs }) =>
+      [needs].flat().some(can) && (!project.virtual_members || virtualTabs.includes(path)),
   );
   const isAllowed = allowed.some((tab) => tab.path === active);
   if (!isAllowed && user === null) return <SignInFirst />;

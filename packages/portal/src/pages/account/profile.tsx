@@ -6,7 +6,9 @@ import type { ApiUser } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
 import { useOutletContext } from "react-router";
 import { ApiError, send } from "../../api/client.ts";
-import { useAction } from "../../api/queries.ts";
+import { useShownInForm } from "../../api/edits.ts";
+import { queryClient, sessionKey, useAction } from "../../api/queries.ts";
+import { saveRecord } from "../../api/records.ts";
 import { Section } from "../../components/page.tsx";
 import { ErrorAlert } from "../../components/states.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
@@ -55,14 +57,26 @@ export function ProfilePage(): ReactNode {
 function ProfileForm({ user }: { readonly user: ApiUser }): ReactNode {
   const t = useText();
   const common = useCommonText();
+  const profileOf = ({
+    email,
+    realname,
+    comment,
+  }: Pick<ApiUser, "email" | "realname" | "comment">) => ({
+    email: email.trim(),
+    realname: realname.trim(),
+    comment,
+  });
   const form = useForm({
-    initialValues: { email: user.email, realname: user.realname, comment: user.comment },
+    initialValues: profileOf(user),
     validate: { email: emailProblem, realname: realNameProblem },
   });
-  const save = (): Promise<unknown> => {
-    const { email, realname, comment } = form.values;
-    const body = { email: email.trim(), realname: realname.trim(), comment };
-    return send("PUT /users/:user", { params: { user: user.user_id }, body });
+  const shown = useShownInForm(form, user, profileOf(user));
+  const save = async (): Promise<void> => {
+    const { values } = form;
+    const edit = { shown, before: profileOf(shown), after: profileOf(values) };
+    await saveRecord("PUT /users/:user", { params: { user: user.user_id }, ...edit });
+    await queryClient.invalidateQueries({ queryKey: sessionKey });
+    form.resetDirty(values);
   };
   const action = useAction(save, { success: common("saved"), showsError: true });
   return (

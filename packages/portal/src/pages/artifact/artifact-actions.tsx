@@ -58,7 +58,7 @@ export function useAllowedActions(artifact?: ApiArtifact): AllowedActions {
   return {
     addTag: can("tag:create") && !project.registry_id,
     removeTag: can("tag:delete"),
-    labels: can("artifact-label:create"),
+    labels: can("artifact-label:create") || can("artifact-label:delete"),
     copy: user !== null || isAdmin,
     scan: can("scan:create") && (artifact === undefined || isScannable(artifact)),
     delete: can("artifact:delete"),

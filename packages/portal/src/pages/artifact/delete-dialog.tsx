@@ -2,12 +2,13 @@
 
 import { Button, Group, List, Stack, Text } from "@mantine/core";
 import { artifactParams, artifactRoute } from "@sampan/registry/api";
-import type { ApiArtifact, ApiHeldBlob } from "@sampan/registry/schema";
+import type { ApiArtifact, ApiHeldBlob, ApiTag } from "@sampan/registry/schema";
 import { useQueries } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
 import { flushSync } from "react-dom";
 import { ApiError, send } from "../../api/client.ts";
 import { describeError, keyOf, queryClient, usePage } from "../../api/queries.ts";
+import { type Condition, ifUnchanged } from "../../api/records.ts";
 import { useProject } from "../../api/session.ts";
 import { Dialog } from "../../components/dialogs.tsx";
 import { batchOf } from "../../components/selection.ts";
@@ -25,12 +26,28 @@ import { useText } from "./messages.ts";
 const tagsShownMax = 20;
 const allTags = { page_size: 0, with_immutable_status: true };
 
-function useDeletion(repository: string) {
+const namesOf = (tags: readonly ApiTag[] | null | undefined) => ({
+  tags: tags?.map(({ name }) => name) ?? [],
+});
+
+/** `tagsOf` returns the tags that the dialog shows for an artifact. */
+function useDeletion(
+  repository: string,
+  tagsOf: (digest: string) => readonly ApiTag[] | undefined,
+) {
   const t = useText();
   const { project } = useProject();
   return {
-    remove: ({ digest }: ApiArtifact, query: { readonly permanent?: true }) =>
-      send(`DELETE ${artifactRoute}`, { params: artifactParams(repository, digest), query }),
+    remove({ digest }: ApiArtifact, query: { readonly permanent?: true }) {
+      const params = artifactParams(repository, digest);
+      const remove = (headers?: Condition) =>
+        send(`DELETE ${artifactRoute}`, { params, query, headers });
+      const shown = tagsOf(digest);
+      // The tags could not be listed, so the dialog has promised nothing about them.
+      if (shown === undefined) return remove();
+      const seen = { params, query: allTags, shown: namesOf(shown), part: namesOf };
+      return ifUnchanged(`GET ${artifactRoute}/tags`, seen, remove);
+    },
     findInUse: ({ digest }: ApiArtifact) => [
       send(`GET ${artifactRoute}/in-use`, { params: artifactParams(repository, digest) }),
     ],
@@ -52,7 +69,6 @@ export function DeleteDialog(props: DeleteDialogProps): ReactNode {
   const { repository, artifact, onClose, onDeleted } = props;
   const t = useText();
   const common = useCommonText();
-  const deletion = useDeletion(repository);
   const params = artifactParams(repository, artifact.digest);
   const [isDeleted, setDeleted] = useState(false);
   // A row of the tag list does not know the artifact's other tags.
@@ -61,6 +77,7 @@ export function DeleteDialog(props: DeleteDialogProps): ReactNode {
     query: allTags,
     enabled: !isDeleted,
   });
+  const deletion = useDeletion(repository, () => tags.data?.rows);
   const forget = (): void => {
     flushSync(() => setDeleted(true));
     onDeleted?.();
@@ -131,7 +148,6 @@ export function DeleteDialog(props: DeleteDialogProps): ReactNode {
 
 export function DeleteManyDialog({ repository, batch, onClose }: BatchDialogProps): ReactNode {
   const t = useText();
-  const deletion = useDeletion(repository);
   // The artifacts may have tags that are not selected, or not on this page.
   const tags = useQueries({
     queries: batch.rows
@@ -143,6 +159,10 @@ export function DeleteManyDialog({ repository, batch, onClose }: BatchDialogProp
         gcTime: 0,
       })),
   });
+  const deletion = useDeletion(
+    repository,
+    (digest) => tags[batch.rows.findIndex((row) => row.digest === digest)]?.data,
+  );
   return (
     <DeletionDialog
       {...deletion}

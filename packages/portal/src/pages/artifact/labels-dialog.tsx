@@ -4,6 +4,7 @@ import { Checkbox, Group, Stack, Text } from "@mantine/core";
 import { artifactParams, artifactRoute } from "@sampan/registry/api";
 import { type ReactNode, useState } from "react";
 import { ApiError, send } from "../../api/client.ts";
+import { useProject } from "../../api/session.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { LabelBadge } from "../../components/label-badge.tsx";
 import { ErrorAlert, LoadingState } from "../../components/states.tsx";
@@ -19,6 +20,10 @@ export function LabelsDialog({ repository, batch, onClose }: BatchDialogProps): 
   const [changes, setChanges] = useState<ReadonlyMap<number, boolean>>(new Map());
   const holders = (id: number): number =>
     batch.rows.filter((row) => row.labels?.some((label) => label.id === id)).length;
+  const { can } = useProject();
+  const mayChange = (id: number): boolean =>
+    (holders(id) < batch.rows.length && can("artifact-label:create")) ||
+    (holders(id) > 0 && can("artifact-label:delete"));
   const submit = () =>
     batch.run(async ({ digest, labels: own }) => {
       const params = artifactParams(repository, digest);
@@ -52,6 +57,7 @@ export function LabelsDialog({ repository, batch, onClose }: BatchDialogProps): 
         {labels.map((label) => (
           <Checkbox
             key={label.id}
+            disabled={!mayChange(label.id)}
             checked={changes.get(label.id) ?? holders(label.id) === batch.rows.length}
             indeterminate={
               !changes.has(label.id) && ![0, batch.rows.length].includes(holders(label.id))

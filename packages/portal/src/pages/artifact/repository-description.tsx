@@ -5,7 +5,8 @@ import { repositoryParams, repositoryRoute } from "@sampan/registry/api";
 import type { ApiRepository } from "@sampan/registry/schema";
 import { FileText, Pencil } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { send } from "../../api/client.ts";
+import { useShown } from "../../api/edits.ts";
+import { saveFields } from "../../api/records.ts";
 import { useProject } from "../../api/session.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { Markdown } from "../../components/markdown.tsx";
@@ -57,6 +58,7 @@ function Editor({ repository, onClose }: Props & { readonly onClose: () => void 
   const t = useText();
   const common = useCommonText();
   const [description, setDescription] = useState(repository.description ?? "");
+  const shown = useShown(repository);
   const [mode, setMode] = useState("write");
   return (
     <FormDialog
@@ -65,7 +67,8 @@ function Editor({ repository, onClose }: Props & { readonly onClose: () => void 
       submitLabel={common("save")}
       success={common("saved")}
       submit={() =>
-        send(`PUT ${repositoryRoute}`, {
+        saveFields(`PUT ${repositoryRoute}`, {
+          shown,
           params: repositoryParams(repository.name),
           body: { description },
         })

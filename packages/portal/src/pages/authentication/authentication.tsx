@@ -21,6 +21,7 @@ import { useSession } from "../../api/session.ts";
 import { NumberField } from "../../components/number-field.tsx";
 import { PageHeader, Section } from "../../components/page.tsx";
 import { ErrorAlert, Loaded } from "../../components/states.tsx";
+import { useCommonText } from "../../i18n/shared-messages.ts";
 import { SaveSettingsForm } from "../system/save-settings-form.tsx";
 import {
   changeOf,
@@ -28,6 +29,7 @@ import {
   isProviderMode,
   isSecret,
   ldapPingOf,
+  missingFields,
   sectionsOf,
   type Value,
   type Values,
@@ -57,13 +59,24 @@ function ProviderForm({ items }: { items: ApiConfiguration }): ReactNode {
   const values = { ...saved, ...edits };
   const mode = values.auth_mode;
   const change = changeOf(items, edits);
+  const missing = missingFields(values);
+  const related = ["auth_mode" as const, ...sectionsOf(mode).flatMap(([, names]) => names)];
+  const labelOf = (field: string) =>
+    related.filter((name) => name === field).map((name) => t(name))[0];
   const test = useMutation({ mutationFn: () => testConnection(values, t("oidcReached")) });
   const edit = (more: Values): void => {
     setEdits({ ...edits, ...more });
     test.reset();
   };
   return (
-    <SaveSettingsForm change={change} isValid onReset={() => setEdits({})}>
+    <SaveSettingsForm
+      items={items}
+      change={change}
+      related={related}
+      labelOf={labelOf}
+      isValid={missing.length === 0}
+      onReset={() => setEdits({})}
+    >
       <Section title={t("loginProvider")}>
         <Stack>
           <NativeSelect
@@ -99,6 +112,7 @@ function ProviderForm({ items }: { items: ApiConfiguration }): ReactNode {
                 <Field
                   key={name}
                   name={name}
+                  isMissing={missing.includes(name)}
                   value={values[name] ?? ""}
                   onChange={(value) => edit({ [name]: value })}
                 />
@@ -159,12 +173,18 @@ const examples: Partial<Record<FieldName, string>> = {
 interface FieldProps {
   readonly name: FieldName;
   readonly value: Value;
+  readonly isMissing: boolean;
   readonly onChange: (value: Value) => void;
 }
 
-function Field({ name, value, onChange }: FieldProps): ReactNode {
+function Field({ name, value, isMissing, onChange }: FieldProps): ReactNode {
   const t = useText();
-  const described = { label: t(name), description: t(`${name}-hint`) };
+  const common = useCommonText();
+  const described = {
+    label: t(name),
+    description: t(`${name}-hint`),
+    error: isMissing && common("required"),
+  };
   if (typeof value === "boolean") {
     return (
       <Switch

@@ -1,6 +1,6 @@
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
-import { changeOf } from "./fields.ts";
+import { changeOf, missingFields } from "./fields.ts";
 
 const stored = {
   auth_mode: "db_auth",
@@ -45,4 +45,11 @@ test("a nested claim that was typed again is saved", () => {
   };
   const edits = { oidc_groups_claim: "realm_access.roles" };
   deepEqual([changeOf(oidc, {}), changeOf(oidc, edits)], [{}, edits]);
+});
+
+test("a provider needs the fields without which no login succeeds", () => {
+  const ldap = { auth_mode: "ldap_auth", ldap_url: " ", ldap_uid: "cn" };
+  deepEqual(missingFields(ldap), ["ldap_url", "ldap_base_dn"]);
+  deepEqual(missingFields({ auth_mode: "oidc_auth" }), ["oidc_endpoint", "oidc_client_id"]);
+  deepEqual(missingFields({ auth_mode: "db_auth" }), []);
 });

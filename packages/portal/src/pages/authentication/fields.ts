@@ -95,6 +95,19 @@ export function changeOf(items: ApiConfiguration, edits: Values): Record<string,
   return change;
 }
 
+/** No login can succeed without these. */
+const requiredFields: Readonly<Record<ProviderMode, readonly FieldName[]>> = {
+  ldap_auth: ["ldap_url", "ldap_base_dn", "ldap_uid"],
+  oidc_auth: ["oidc_endpoint", "oidc_client_id"],
+};
+
+/** Returns the required fields of the selected provider that are empty. */
+export function missingFields(values: Values): FieldName[] {
+  const mode = values.auth_mode;
+  const required = isProviderMode(mode) ? requiredFields[mode] : [];
+  return required.filter((name) => String(values[name] ?? "").trim() === "");
+}
+
 export function ldapPingOf(values: Values): ApiLdapPingRequest {
   const text = (name: FieldName): string => String(values[name] ?? "");
   return {

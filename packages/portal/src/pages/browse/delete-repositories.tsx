@@ -7,6 +7,7 @@ import type { ReactNode } from "react";
 import { flushSync } from "react-dom";
 import { send } from "../../api/client.ts";
 import { keyOf, queryClient } from "../../api/queries.ts";
+import { ifUnchanged } from "../../api/records.ts";
 import { useProject } from "../../api/session.ts";
 import type { Batch } from "../../components/selection.ts";
 import { DeletionDialog } from "../undo/deletion-dialog.tsx";
@@ -37,9 +38,15 @@ export function DeleteRepositoriesDialog({
     <DeletionDialog
       title={t("deleteRepository", { count })}
       batch={batch}
-      remove={({ name }, query) =>
-        send(`DELETE ${repositoryRoute}`, { params: repositoryParams(name), query })
-      }
+      remove={(row, query) => {
+        const params = repositoryParams(row.name);
+        const part = ({ artifact_count }: ApiRepository) => ({ artifacts: artifact_count });
+        return ifUnchanged(
+          `GET ${repositoryRoute}`,
+          { params, shown: part(row), part },
+          (headers) => send(`DELETE ${repositoryRoute}`, { params, query, headers }),
+        );
+      }}
       findInUse={({ name }, isPermanent) => {
         const { project } = repositoryParams(name);
         const inBin = {

@@ -15,7 +15,7 @@ export interface Schema {
 
 export interface Parameter {
   readonly name: string;
-  readonly in: "path" | "query";
+  readonly in: "path" | "query" | "header";
   readonly required: boolean;
   readonly schema: Schema;
 }
@@ -64,7 +64,8 @@ export function operationsOf({ paths }: OpenApi): Operation[] {
         method: method.toUpperCase(),
         path,
         access: each.description.replaceAll("`", ""),
-        parameters: each.parameters ?? [],
+        // The dialog sends no headers.
+        parameters: each.parameters?.filter((parameter) => parameter.in !== "header") ?? [],
         body: schemaOf(each.requestBody),
         reply: schemaOf(each.responses["2XX"]),
       })),

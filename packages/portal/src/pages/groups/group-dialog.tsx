@@ -5,6 +5,8 @@ import { useForm } from "@mantine/form";
 import type { ApiGroup } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
 import { send } from "../../api/client.ts";
+import { useEdit } from "../../api/edits.ts";
+import { saveRecord } from "../../api/records.ts";
 import { useSession } from "../../api/session.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
@@ -40,6 +42,7 @@ export function GroupDialog({ group, onClose }: GroupDialogProps): ReactNode {
     group_type: groupTypes[type],
     ldap_group_dn: needsDn(type) ? dn.trim() : "",
   };
+  const edit = useEdit(group, body);
   return (
     <FormDialog
       title={group ? t("renameGroup", { name: group.group_name }) : t("newGroup")}
@@ -48,7 +51,11 @@ export function GroupDialog({ group, onClose }: GroupDialogProps): ReactNode {
       validate={() => !form.validate().hasErrors}
       submit={() =>
         group
-          ? send("PUT /usergroups/:group", { params: { group: group.id }, body })
+          ? saveRecord("PUT /usergroups/:group", {
+              params: { group: group.id },
+              ...edit,
+              bodyOf: ({ group_name }) => ({ group_name }),
+            })
           : send("POST /usergroups", { body })
       }
       onClose={onClose}

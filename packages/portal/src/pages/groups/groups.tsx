@@ -4,8 +4,8 @@ import { Badge, Button, Menu, Text } from "@mantine/core";
 import type { ApiGroup } from "@sampan/registry/schema";
 import { Plus, UsersRound } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { send } from "../../api/client.ts";
 import { usePage } from "../../api/queries.ts";
+import { deleteRecord } from "../../api/records.ts";
 import { type Column, DataTable } from "../../components/data-table.tsx";
 import { ConfirmDialog } from "../../components/dialogs.tsx";
 import { useListState } from "../../components/list-state.ts";
@@ -88,7 +88,12 @@ export function GroupsPage(): ReactNode {
           title={t("deleteGroup")}
           submitLabel={t("deleteGroup")}
           success={t("groupDeleted")}
-          submit={() => send("DELETE /usergroups/:group", { params: { group: action.group.id } })}
+          submit={() =>
+            deleteRecord("DELETE /usergroups/:group", {
+              params: { group: action.group.id },
+              shown: action.group,
+            })
+          }
           onClose={close}
         >
           {t("deleteGroupWarning", { name: action.group.group_name })}

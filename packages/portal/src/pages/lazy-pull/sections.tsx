@@ -5,8 +5,8 @@ import { artifactParams } from "@sampan/registry/api";
 import { type ApiArtifact, projectSetting } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
 import { Link } from "react-router";
-import { send } from "../../api/client.ts";
 import { useAction } from "../../api/queries.ts";
+import { saveFields } from "../../api/records.ts";
 import { useProject, useSession } from "../../api/session.ts";
 import { CopyLine } from "../../components/code.tsx";
 import { Section } from "../../components/page.tsx";
@@ -25,8 +25,10 @@ export function LazyPullSettings(): ReactNode {
   const params = { project: project.name };
   const save = useAction(
     (isOn: boolean) =>
-      send("PUT /projects/:project", {
+      saveFields("PUT /projects/:project", {
         params,
+        shown: project,
+        isEdit: false,
         body: { metadata: { lazy_pull: isOn ? "estargz" : "off" } },
       }),
     { success: common("saved") },

@@ -3,7 +3,8 @@
 import { Alert } from "@mantine/core";
 import { type ApiMember, builtInRoleIds } from "@sampan/registry/schema";
 import { type ReactNode, useState } from "react";
-import { send } from "../../api/client.ts";
+import { useEdit } from "../../api/edits.ts";
+import { deleteRecord, saveRecord } from "../../api/records.ts";
 import { useRoles } from "../../api/roles.ts";
 import { useProject, useSession } from "../../api/session.ts";
 import { ConfirmDialog, FormDialog } from "../../components/dialogs.tsx";
@@ -50,10 +51,11 @@ export function ChangeRoleDialog(props: MemberDialogProps): ReactNode {
   const [repositories, setRepositories] = useState(member.repositories ?? []);
   const gives = useGives();
   const body = { role_id: role, repositories };
+  const edit = useEdit(member, body);
   const submit = async (): Promise<void> => {
-    await send("PUT /projects/:project/members/:member", {
+    await saveRecord("PUT /projects/:project/members/:member", {
       params: { project: project.name, member: member.id },
-      body,
+      ...edit,
     });
     if (isOwnAccess && !gives(body, "member:list")) await leave();
   };
@@ -79,8 +81,9 @@ export function RemoveMemberDialog(props: MemberDialogProps): ReactNode {
   const isOwnAccess = useIsOwnAccess(member);
   const leave = useLeaveProject();
   const submit = async (): Promise<void> => {
-    await send("DELETE /projects/:project/members/:member", {
+    await deleteRecord("DELETE /projects/:project/members/:member", {
       params: { project: project.name, member: member.id },
+      shown: member,
     });
     if (isOwnAccess) await leave();
   };

@@ -3,6 +3,7 @@
 import type { ApiUser } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
 import { send } from "../../api/client.ts";
+import { ifUnchanged } from "../../api/records.ts";
 import { ConfirmDialog } from "../../components/dialogs.tsx";
 import { useFactorText } from "../account/second-factor-messages.ts";
 
@@ -11,8 +12,11 @@ export function ResetFactorDialog(props: {
   readonly onClose: () => void;
 }): ReactNode {
   const t = useFactorText();
+  const params = { user: props.user.user_id };
   const reset = () =>
-    send("DELETE /users/:user/second-factor", { params: { user: props.user.user_id } });
+    ifUnchanged("GET /users/:user", { params, shown: props.user }, (headers) =>
+      send("DELETE /users/:user/second-factor", { params, headers }),
+    );
   return (
     <ConfirmDialog
       title={t("reset")}

@@ -3,6 +3,7 @@
 import type { ApiRobot, ApiRobotSecret } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
 import { send } from "../../api/client.ts";
+import { deleteRecord, ifUnchanged, switchRecord } from "../../api/records.ts";
 import { ConfirmDialog } from "../../components/dialogs.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { useText } from "./messages.ts";
@@ -28,7 +29,7 @@ export function RobotChangeDialog(props: RobotChangeDialogProps): ReactNode {
       submitLabel={t(change)}
       isDestructive={change !== "enableRobot"}
       success={change === "deleteRobot" ? t("robotDeleted") : saved}
-      submit={() => apply(robot.id, change)}
+      submit={() => apply(robot, change)}
       onDone={({ secret }) => (secret ? onSecret({ ...robot, secret }) : onClose())}
       onClose={onClose}
     >
@@ -37,18 +38,22 @@ export function RobotChangeDialog(props: RobotChangeDialogProps): ReactNode {
   );
 }
 
-async function apply(robot: number, change: RobotChange): Promise<ApiRobotSecret> {
-  const params = { robot };
-  if (change === "newSecret") return send("PATCH /robots/:robot", { params, body: {} });
+async function apply(shown: ApiRobot, change: RobotChange): Promise<ApiRobotSecret> {
+  const params = { robot: shown.id };
+  if (change === "newSecret") {
+    return ifUnchanged("GET /robots/:robot", { params, shown }, (headers) =>
+      send("PATCH /robots/:robot", { params, body: {}, headers }),
+    );
+  }
   if (change === "deleteRobot") {
-    await send("DELETE /robots/:robot", { params });
+    await deleteRecord("DELETE /robots/:robot", { params, shown });
   } else {
-    // PUT replaces the whole robot, and the copy in the list may be out of date.
-    const current = await send("GET /robots/:robot", { params });
-    await send("PUT /robots/:robot", {
-      params,
-      body: { ...current, disable: change === "disableRobot" },
-    });
+    const isOn = change === "enableRobot";
+    await switchRecord(
+      "PUT /robots/:robot",
+      { params, shown },
+      { isOn, fields: { disable: !isOn } },
+    );
   }
   return {};
 }

@@ -5,6 +5,8 @@ import type { ApiRobot, ApiRobotCreated } from "@sampan/registry/schema";
 import { Plus } from "lucide-react";
 import type { ReactNode } from "react";
 import { send } from "../../api/client.ts";
+import { useEdit } from "../../api/edits.ts";
+import { saveRecord } from "../../api/records.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { NumberField } from "../../components/number-field.tsx";
 import { useFormats } from "../../components/values.tsx";
@@ -28,14 +30,10 @@ export function RobotDialog({ robot, project, onSecret, onClose }: RobotDialogPr
   const t = useText();
   const common = useCommonText();
   const form = useRobotForm(robot, project);
+  const edit = useEdit(robot, robotRequest(form.values, robot, project));
   const submit = async (): Promise<ApiRobotCreated | null> => {
-    if (robot === null) {
-      return send("POST /robots", { body: robotRequest(form.values, null, project) });
-    }
-    const params = { robot: robot.id };
-    // PUT replaces the whole robot, and must not enable one that was disabled in the meantime.
-    const current = await send("GET /robots/:robot", { params });
-    await send("PUT /robots/:robot", { params, body: robotRequest(form.values, current, project) });
+    if (robot === null) return send("POST /robots", { body: edit.after });
+    await saveRecord("PUT /robots/:robot", { params: { robot: robot.id }, ...edit });
     return null;
   };
   return (

@@ -5,7 +5,7 @@ import type { ApiProject, ApiRobot } from "@sampan/registry/schema";
 import { Bot, Plus } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { usePage } from "../../api/queries.ts";
-import { useProject } from "../../api/session.ts";
+import { useCan, useProject } from "../../api/session.ts";
 import { type Column, DataTable } from "../../components/data-table.tsx";
 import { contains, useListState } from "../../components/list-state.ts";
 import { PageHeader } from "../../components/page.tsx";
@@ -22,12 +22,11 @@ import { useWorkloadText } from "./workload-messages.ts";
 import { WorkloadRulesDialog } from "./workload-rules-dialog.tsx";
 
 export function SystemRobotsPage(): ReactNode {
-  return <Robots project={null} canManage />;
+  return <Robots project={null} />;
 }
 
 export function ProjectRobotsPage(): ReactNode {
-  const { project, can } = useProject();
-  return <Robots project={project} canManage={can("robot:update")} />;
+  return <Robots project={useProject().project} />;
 }
 
 type OpenDialog =
@@ -36,13 +35,8 @@ type OpenDialog =
   | { readonly type: "identities"; readonly robot: ApiRobot }
   | { readonly type: "secret"; readonly secret: RobotSecret };
 
-function Robots({
-  project,
-  canManage,
-}: {
-  project: ApiProject | null;
-  canManage: boolean;
-}): ReactNode {
+function Robots({ project }: { project: ApiProject | null }): ReactNode {
+  const can = useCan();
   const t = useText();
   const common = useCommonText();
   const { dateTime } = useFormats();
@@ -93,13 +87,13 @@ function Robots({
       visibleFrom: "lg",
       cell: (robot) => <Time value={robot.creation_time} />,
     },
-    canManage && {
+    (can("robot:read") || can("robot:update") || can("robot:delete")) && {
       title: common("actions"),
       align: "right",
       cell: (robot) => <RobotMenu robot={robot} onOpen={setOpen} />,
     },
   ];
-  const create = canManage && (
+  const create = can("robot:create") && (
     <Button leftSection={<Plus size={16} />} onClick={() => setOpen({ type: "form", robot: null })}>
       {t("newRobot")}
     </Button>
@@ -158,23 +152,32 @@ function RobotMenu({
   const t = useText();
   const common = useCommonText();
   const workload = useWorkloadText();
+  const can = useCan();
   const ask = (change: RobotChange): void => onOpen({ type: "change", robot, change });
   return (
     <RowMenu name={robot.name}>
-      <Menu.Item onClick={() => onOpen({ type: "form", robot })}>{common("edit")}</Menu.Item>
-      <Menu.Item onClick={() => ask("newSecret")}>{t("newSecret")}</Menu.Item>
-      <Menu.Item onClick={() => onOpen({ type: "identities", robot })}>
-        {workload("title")}
-      </Menu.Item>
+      {can("robot:update") && (
+        <Menu.Item onClick={() => onOpen({ type: "form", robot })}>{common("edit")}</Menu.Item>
+      )}
+      {can("robot:update") && (
+        <Menu.Item onClick={() => ask("newSecret")}>{t("newSecret")}</Menu.Item>
+      )}
+      {can("robot:read") && (
+        <Menu.Item onClick={() => onOpen({ type: "identities", robot })}>
+          {workload("title")}
+        </Menu.Item>
+      )}
       {/* The API cannot update a robot whose projects were all deleted, unless it gets new ones. */}
-      {robot.permissions.length > 0 && (
+      {can("robot:update") && robot.permissions.length > 0 && (
         <Menu.Item onClick={() => ask(robot.disable ? "enableRobot" : "disableRobot")}>
           {t(robot.disable ? "enable" : "disable")}
         </Menu.Item>
       )}
-      <Menu.Item color="red" onClick={() => ask("deleteRobot")}>
-        {common("delete")}
-      </Menu.Item>
+      {can("robot:delete") && (
+        <Menu.Item color="red" onClick={() => ask("deleteRobot")}>
+          {common("delete")}
+        </Menu.Item>
+      )}
     </RowMenu>
   );
 }

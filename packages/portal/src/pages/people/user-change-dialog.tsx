@@ -6,23 +6,25 @@ import type { ApiUser } from "@sampan/registry/schema";
 import { type ReactNode, useRef, useState } from "react";
 import { send } from "../../api/client.ts";
 import { useJson } from "../../api/queries.ts";
+import { type Condition, ifUnchanged } from "../../api/records.ts";
 import { ConfirmDialog } from "../../components/dialogs.tsx";
 import { ErrorAlert } from "../../components/states.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { useText } from "./messages.ts";
 
 type Params = ParamsOf<"DELETE /users/:user">;
-const setAdmin = (sysadmin_flag: boolean) => (params: Params) =>
-  send("PUT /users/:user/sysadmin", { params, body: { sysadmin_flag } });
-const setDisabled = (disabled: boolean) => (params: Params) =>
-  send("PUT /users/:user/disabled", { params, body: { disabled } });
+const setAdmin = (sysadmin_flag: boolean) => (params: Params, headers?: Condition) =>
+  send("PUT /users/:user/sysadmin", { params, body: { sysadmin_flag }, headers });
+const setDisabled = (disabled: boolean) => (params: Params, headers?: Condition) =>
+  send("PUT /users/:user/disabled", { params, body: { disabled }, headers });
 
 const changes = {
   grantAdmin: setAdmin(true),
   revokeAdmin: setAdmin(false),
   disableUser: setDisabled(true),
   enableUser: setDisabled(false),
-  deleteUser: (params: Params) => send("DELETE /users/:user", { params }),
+  deleteUser: (params: Params, headers?: Condition) =>
+    send("DELETE /users/:user", { params, headers }),
 };
 export type UserChange = keyof typeof changes;
 
@@ -42,8 +44,15 @@ export function UserChangeDialog({ user, change, onClose }: UserChangeDialogProp
   const [disablesRobots, setDisablesRobots] = useState(false);
   // If only the second request fails, another attempt must not delete the user again.
   const isUserChanged = useRef(false);
+  // Taking access away is right whatever else has changed.
+  const apply = (): Promise<unknown> =>
+    change === "revokeAdmin" || change === "disableUser"
+      ? changes[change](params)
+      : ifUnchanged("GET /users/:user", { params, shown: user }, (headers) =>
+          changes[change](params, headers),
+        );
   const submit = async (): Promise<void> => {
-    if (!isUserChanged.current) await changes[change](params);
+    if (!isUserChanged.current) await apply();
     isUserChanged.current = true;
     if (disablesRobots) await send("POST /users/:user/robots/disable", { params });
   };

@@ -5,6 +5,8 @@ import { useForm } from "@mantine/form";
 import type { ApiUser } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
 import { send } from "../../api/client.ts";
+import { useEdit } from "../../api/edits.ts";
+import { saveRecord } from "../../api/records.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { useText } from "./messages.ts";
@@ -39,10 +41,11 @@ export function UserDialog({ user, onClose }: UserDialogProps): ReactNode {
       password: (password) => (user || isAcceptedPassword(password) ? null : t("passwordWeak")),
     },
   });
+  const { username, realname, email, comment, password } = form.values;
+  const profile = { realname: realname.trim(), email: email.trim(), comment: comment.trim() };
+  const edit = useEdit(user, profile);
   const submit = (): Promise<unknown> => {
-    const { username, realname, email, comment, password } = form.values;
-    const profile = { realname: realname.trim(), email: email.trim(), comment: comment.trim() };
-    if (user) return send("PUT /users/:user", { params: { user: user.user_id }, body: profile });
+    if (user) return saveRecord("PUT /users/:user", { params: { user: user.user_id }, ...edit });
     return send("POST /users", { body: { ...profile, username: username.trim(), password } });
   };
   return (

@@ -5,6 +5,9 @@ import { useForm } from "@mantine/form";
 import type { ApiRobot, ApiWorkloadRule } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
 import { send } from "../../api/client.ts";
+import { useEdit } from "../../api/edits.ts";
+import { merge } from "../../api/merge.ts";
+import { ifUnchanged } from "../../api/records.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { claimLines, parseClaims, parseKeySet } from "./workload-form.ts";
@@ -40,17 +43,22 @@ export function WorkloadRuleDialog(props: WorkloadRuleDialogProps): ReactNode {
       jwks: (text) => (text.trim() === "" || parseKeySet(text) ? null : t("keySetInvalid")),
     },
   });
+  const { name, issuer, audience, claims, jwks } = form.values;
+  const { before, after } = useEdit(rule, {
+    issuer,
+    audience,
+    claims: parseClaims(claims) ?? {},
+    jwks: parseKeySet(jwks) ?? undefined,
+  });
   const submit = (): Promise<unknown> => {
-    const { name, issuer, audience, claims, jwks } = form.getValues();
-    const body = {
-      issuer,
-      audience,
-      claims: parseClaims(claims) ?? {},
-      jwks: parseKeySet(jwks) ?? undefined,
-    };
-    return send("PUT /robots/:robot/workload-identities/:rule", {
-      params: { robot: robot.id, rule: name.trim() },
-      body,
+    const params = { robot: robot.id, rule: name.trim() };
+    // A new rule would replace one that another user has added under its name.
+    const part = (all: readonly ApiWorkloadRule[]) =>
+      all.find((each) => each.name === params.rule) ?? (rule ? undefined : null);
+    const seen = { params, shown: rule, part, isEdit: true };
+    return ifUnchanged("GET /robots/:robot/workload-identities", seen, (headers, current) => {
+      const body = rule && current ? merge({ before, after, shown: rule, current }) : after;
+      return send("PUT /robots/:robot/workload-identities/:rule", { params, body, headers });
     });
   };
   return (

@@ -6,6 +6,8 @@ import { KeyRound } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { send } from "../../api/client.ts";
 import { usePage } from "../../api/queries.ts";
+import { ifUnchanged } from "../../api/records.ts";
+import { useCan } from "../../api/session.ts";
 import { type Column, DataTable } from "../../components/data-table.tsx";
 import { ConfirmDialog, Dialog } from "../../components/dialogs.tsx";
 import { EmptyState } from "../../components/states.tsx";
@@ -25,6 +27,7 @@ export function WorkloadRulesDialog(props: { robot: ApiRobot; onClose: () => voi
   const params = { robot: robot.id };
   const rules = usePage("GET /robots/:robot/workload-identities", { params });
   const [step, setStep] = useState<Step | null>(null);
+  const canUpdate = useCan()("robot:update");
   const back = (): void => setStep(null);
   if (step?.type === "form") {
     const names = rules.data?.rows.map(({ name }) => name) ?? [];
@@ -37,9 +40,19 @@ export function WorkloadRulesDialog(props: { robot: ApiRobot; onClose: () => voi
         submitLabel={t("deleteRule")}
         success={t("deleted")}
         submit={() =>
-          send("DELETE /robots/:robot/workload-identities/:rule", {
-            params: { ...params, rule: step.rule.name },
-          })
+          ifUnchanged(
+            "GET /robots/:robot/workload-identities",
+            {
+              params,
+              shown: step.rule,
+              part: (all) => all.find(({ name }) => name === step.rule.name),
+            },
+            (headers) =>
+              send("DELETE /robots/:robot/workload-identities/:rule", {
+                params: { ...params, rule: step.rule.name },
+                headers,
+              }),
+          )
         }
         onClose={back}
       >
@@ -47,11 +60,11 @@ export function WorkloadRulesDialog(props: { robot: ApiRobot; onClose: () => voi
       </ConfirmDialog>
     );
   }
-  const columns: Column<ApiWorkloadRule>[] = [
+  const columns: (Column<ApiWorkloadRule> | false)[] = [
     { title: common("name"), cell: (rule) => <Lines lines={[rule.name]} /> },
     { title: t("issuer"), visibleFrom: "sm", cell: (rule) => <Lines lines={[rule.issuer]} /> },
     { title: t("claims"), cell: (rule) => <Lines lines={claimLines(rule.claims)} /> },
-    {
+    canUpdate && {
       title: common("actions"),
       align: "right",
       cell: (rule) => (
@@ -77,11 +90,13 @@ export function WorkloadRulesDialog(props: { robot: ApiRobot; onClose: () => voi
           rowKey={(rule) => rule.name}
           empty={<EmptyState icon={KeyRound} title={t("noRules")} hint={t("noRulesHint")} />}
         />
-        <Group justify="flex-end">
-          <Button disabled={!rules.data} onClick={() => setStep({ type: "form", rule: null })}>
-            {t("newRule")}
-          </Button>
-        </Group>
+        {canUpdate && (
+          <Group justify="flex-end">
+            <Button disabled={!rules.data} onClick={() => setStep({ type: "form", rule: null })}>
+              {t("newRule")}
+            </Button>
+          </Group>
+        )}
       </Stack>
     </Dialog>
   );

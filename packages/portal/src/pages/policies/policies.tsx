@@ -1,12 +1,20 @@
 // Edits the minimums of all projects and the defaults of new ones, with the forms of a project.
 
 import { Badge, Button, Group, Menu, Stack, Text } from "@mantine/core";
-import type { ApiImmutableRule, ApiRetentionRule, SystemPolicyName } from "@sampan/registry/schema";
+import type {
+  ApiImmutableRule,
+  ApiRetentionRule,
+  ApiSystemPolicy,
+  SystemPolicyName,
+} from "@sampan/registry/schema";
 import { Plus } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { useParams } from "react-router";
 import { send } from "../../api/client.ts";
+import { useShown } from "../../api/edits.ts";
+import { ruleContent } from "../../api/merge.ts";
 import { useJson } from "../../api/queries.ts";
+import { ifUnchanged, saveFields } from "../../api/records.ts";
 import { ConfirmDialog, FormDialog } from "../../components/dialogs.tsx";
 import { PageHeader, Section } from "../../components/page.tsx";
 import {
@@ -21,7 +29,7 @@ import { RowMenu } from "../../components/toolbar.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { RuleDialog as ImmutableDialog } from "../project/rule-dialog.tsx";
 import { RuleSentence } from "../project/rule-sentence.tsx";
-import { text as retentionText } from "../retention/messages.ts";
+import { changedRules } from "../retention/policy-changes.ts";
 import { RuleDialog as RetentionDialog } from "../retention/rule-dialog.tsx";
 import { RuleSummary } from "../retention/rule-summary.tsx";
 import { PolicyForm } from "../security/policy/policy-form.tsx";
@@ -89,14 +97,22 @@ function Rules<Rule extends { id?: number; disabled?: boolean }>(
   const common = useCommonText();
   const [open, setOpen] = useState<{ rule: Rule | null; isRemoval?: boolean } | null>(null);
   const onClose = () => setOpen(null);
-  // Another administrator may have changed the list, so it is read again and matched by content.
-  async function replace(...added: Rule[]) {
-    const current: readonly object[] = (await send(`GET /system/policies/${name}`))[field] ?? [];
-    const textOf = (rule?: object | null) => JSON.stringify({ ...rule, id: 0 });
-    const index = current.findIndex((each) => textOf(each) === textOf(open?.rule));
-    if (open?.rule && index < 0) throw new Error(retentionText("ruleChanged"));
-    const body = { [field]: current.toSpliced(index < 0 ? current.length : index, 1, ...added) };
-    await send(`PUT /system/policies/${name}`, { body });
+  const shown = useShown(rules, open !== null);
+  function replace(after: Rule | null): Promise<unknown> {
+    const rulesIn = (policy: ApiSystemPolicy) => (policy[field] ?? []) as readonly object[];
+    const contentOf = (all: readonly object[]) => ({ [field]: all.map(ruleContent) });
+    return ifUnchanged(
+      `GET /system/policies/${name}`,
+      {
+        shown: contentOf(shown),
+        part: (policy) => contentOf(rulesIn(policy)),
+        isEdit: after !== null,
+      },
+      (headers, _, policy) => {
+        const changed = changedRules({ shown, before: open?.rule ?? null, after }, rulesIn(policy));
+        return send(`PUT /system/policies/${name}`, { body: { [field]: changed }, headers });
+      },
+    );
   }
   const add = (
     <Button
@@ -130,7 +146,7 @@ function Rules<Rule extends { id?: number; disabled?: boolean }>(
         <ConfirmDialog
           title={t("removeRule")}
           submitLabel={t("removeRule")}
-          submit={() => replace()}
+          submit={() => replace(null)}
           onClose={onClose}
         >
           <Summary rule={open.rule} />
@@ -144,6 +160,7 @@ function Schedule({ stored }: { readonly stored: string }): ReactNode {
   const t = useText();
   const common = useCommonText();
   const [schedule, setSchedule] = useState<ReturnType<typeof scheduleOf> | null>(null);
+  const shown = useShown({ retention_schedule: stored }, schedule !== null);
   return (
     <Group gap="sm">
       <Button variant="default" size="compact-sm" onClick={() => setSchedule(scheduleOf(stored))}>
@@ -157,7 +174,10 @@ function Schedule({ stored }: { readonly stored: string }): ReactNode {
           onClose={() => setSchedule(null)}
           validate={() => isValidSchedule(schedule)}
           submit={() =>
-            send("PUT /system/policies/defaults", { body: { retention_schedule: schedule.cron } })
+            saveFields("PUT /system/policies/defaults", {
+              shown,
+              body: { retention_schedule: schedule.cron },
+            })
           }
         >
           <ScheduleInput value={schedule} onChange={setSchedule} />

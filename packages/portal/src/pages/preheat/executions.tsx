@@ -25,7 +25,10 @@ const policyRoute = "/projects/:project/preheat/policies/:policy";
 export function PreheatExecutionsPage(): ReactNode {
   const t = useText();
   const common = useCommonText();
-  const project = useProject().project.name;
+  const {
+    project: { name: project },
+    can,
+  } = useProject();
   const name = useParams()["policy"] ?? "";
   const params = { project, policy: name };
   const list = useListState({ defaultSort: "-id" });
@@ -57,7 +60,7 @@ export function PreheatExecutionsPage(): ReactNode {
       cell: ({ id, status }) => (
         <Group gap="xs">
           <StatusBadge status={status} />
-          {isUnfinished(status) && (
+          {can("preheat-policy:update") && isUnfinished(status) && (
             <Button variant="default" size="compact-xs" onClick={() => stop.mutate(id)}>
               {common("stop")}
             </Button>
@@ -82,9 +85,11 @@ export function PreheatExecutionsPage(): ReactNode {
       <Button variant="default" component={Link} to={`${projectLink(project)}/preheat`}>
         {t("allPolicies")}
       </Button>
-      <Button loading={run.isPending} onClick={() => run.mutate()}>
-        {t("run")}
-      </Button>
+      {can("preheat-policy:read") && (
+        <Button loading={run.isPending} onClick={() => run.mutate()}>
+          {t("run")}
+        </Button>
+      )}
     </>
   );
   const title = t("executionsOf", { name });

@@ -5,6 +5,8 @@ import { isNotEmpty, useForm } from "@mantine/form";
 import type { ApiPreheatInstance } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
 import { send } from "../../api/client.ts";
+import { useEdit } from "../../api/edits.ts";
+import { saveRecord } from "../../api/records.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { useText } from "./messages.ts";
@@ -51,6 +53,7 @@ export function InstanceDialog({ instance, onClose }: InstanceDialogProps): Reac
   const checkbox = (field: string, label: string) => (
     <Checkbox label={label} {...form.getInputProps(field, { type: "checkbox" })} />
   );
+  const edit = useEdit(instance, body);
   return (
     <FormDialog
       title={t(isNew ? "addInstance" : "editInstance")}
@@ -59,9 +62,9 @@ export function InstanceDialog({ instance, onClose }: InstanceDialogProps): Reac
       submit={() =>
         isNew
           ? send("POST /p2p/preheat/instances", { body })
-          : send("PUT /p2p/preheat/instances/:instance", {
+          : saveRecord("PUT /p2p/preheat/instances/:instance", {
               params: { instance: instance.name ?? "" },
-              body,
+              ...edit,
             })
       }
       success={common("saved")}
@@ -85,6 +88,7 @@ export function InstanceDialog({ instance, onClose }: InstanceDialogProps): Reac
       {(mode === "BASIC" || mode === "CUSTOM") && (
         <TextInput
           label={t(mode === "BASIC" ? "username" : "header")}
+          description={mode === instance.auth_mode && t("keepName")}
           autoComplete="off"
           {...form.getInputProps("key")}
         />

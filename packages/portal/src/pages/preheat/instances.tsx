@@ -6,6 +6,7 @@ import { Plus } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { send } from "../../api/client.ts";
 import { useAction, usePage } from "../../api/queries.ts";
+import { deleteRecord } from "../../api/records.ts";
 import { type Column, DataTable } from "../../components/data-table.tsx";
 import { ConfirmDialog } from "../../components/dialogs.tsx";
 import { PageHeader } from "../../components/page.tsx";
@@ -21,7 +22,7 @@ export function PreheatInstancesPage(): ReactNode {
   const common = useCommonText();
   const instances = usePage("GET /p2p/preheat/instances", { query: { page_size: -1 } });
   const [edited, edit] = useState<Partial<ApiPreheatInstance> | null>(null);
-  const [doomed, askToDelete] = useState<string | null>(null);
+  const [doomed, askToDelete] = useState<ApiPreheatInstance | null>(null);
   const ping = useAction(
     (id: number) => send("POST /p2p/preheat/instances/ping", { body: { id } }),
     { success: t("healthy") },
@@ -67,7 +68,7 @@ export function PreheatInstancesPage(): ReactNode {
           <RowMenu name={row.name}>
             <Menu.Item onClick={() => ping.mutate(row.id)}>{t("ping")}</Menu.Item>
             <Menu.Item onClick={() => edit(row)}>{common("edit")}</Menu.Item>
-            <Menu.Item color="red" onClick={() => askToDelete(row.name)}>
+            <Menu.Item color="red" onClick={() => askToDelete(row)}>
               {common("delete")}
             </Menu.Item>
           </RowMenu>
@@ -95,11 +96,14 @@ export function PreheatInstancesPage(): ReactNode {
           title={t("deleteInstance")}
           submitLabel={t("deleteInstance")}
           submit={() =>
-            send("DELETE /p2p/preheat/instances/:instance", { params: { instance: doomed } })
+            deleteRecord("DELETE /p2p/preheat/instances/:instance", {
+              params: { instance: doomed.name },
+              shown: doomed,
+            })
           }
           onClose={() => askToDelete(null)}
         >
-          {t("deleteInstanceWarning", { name: doomed })}
+          {t("deleteInstanceWarning", { name: doomed.name })}
         </ConfirmDialog>
       )}
     </>

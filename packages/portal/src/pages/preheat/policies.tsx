@@ -7,6 +7,7 @@ import { type ReactNode, useState } from "react";
 import { Link, useNavigate } from "react-router";
 import { send } from "../../api/client.ts";
 import { useAction, usePage } from "../../api/queries.ts";
+import { deleteRecord, ifUnchanged, switchRecord } from "../../api/records.ts";
 import { useProject } from "../../api/session.ts";
 import { type Column, DataTable } from "../../components/data-table.tsx";
 import { ConfirmDialog } from "../../components/dialogs.tsx";
@@ -22,7 +23,11 @@ export function PreheatPoliciesPage(): ReactNode {
   const t = useText();
   const common = useCommonText();
   const navigate = useNavigate();
-  const params = { project: useProject().project.name };
+  const { project, can } = useProject();
+  const params = { project: project.name };
+  const [canUpdate, canDelete] = [can("preheat-policy:update"), can("preheat-policy:delete")];
+  // As in Harbor, a run needs only this permission.
+  const canRun = can("preheat-policy:read");
   const paramsOf = ({ name }: ApiPreheatPolicy) => ({ ...params, policy: name });
   const policies = usePage("GET /projects/:project/preheat/policies", {
     params,
@@ -30,17 +35,26 @@ export function PreheatPoliciesPage(): ReactNode {
   });
   const [editing, setEditing] = useState<Partial<ApiPreheatPolicy> | null>(null);
   const [deleting, setDeleting] = useState<ApiPreheatPolicy | null>(null);
-  const save = useAction(
-    (body: ApiPreheatPolicy) =>
-      send("PUT /projects/:project/preheat/policies/:policy", { params: paramsOf(body), body }),
+  const seen = (shown: ApiPreheatPolicy) => ({ params: paramsOf(shown), shown });
+  const toggle = useAction(
+    (policy: ApiPreheatPolicy) =>
+      switchRecord("PUT /projects/:project/preheat/policies/:policy", seen(policy), {
+        isOn: !policy.enabled,
+        fields: { enabled: !policy.enabled },
+      }),
     { success: common("saved") },
   );
   const run = useAction(
     (policy: ApiPreheatPolicy) =>
-      send("POST /projects/:project/preheat/policies/:policy", { params: paramsOf(policy) }),
+      ifUnchanged("GET /projects/:project/preheat/policies/:policy", seen(policy), (headers) =>
+        send("POST /projects/:project/preheat/policies/:policy", {
+          params: paramsOf(policy),
+          headers,
+        }),
+      ),
     { success: t("started") },
   );
-  const columns: Column<ApiPreheatPolicy>[] = [
+  const columns: (Column<ApiPreheatPolicy> | false)[] = [
     {
       title: common("name"),
       cell: ({ name }) => (
@@ -65,30 +79,35 @@ export function PreheatPoliciesPage(): ReactNode {
         <Switch
           aria-label={`${common("enabled")}: ${policy.name}`}
           checked={policy.enabled}
-          onChange={() => save.mutate({ ...policy, enabled: !policy.enabled })}
+          disabled={!canUpdate}
+          onChange={() => toggle.mutate(policy)}
         />
       ),
     },
-    {
+    (canRun || canUpdate || canDelete) && {
       title: common("actions"),
       align: "right",
       cell: (policy) => (
         <RowMenu name={policy.name}>
-          <Menu.Item
-            disabled={!policy.enabled}
-            onClick={() => run.mutate(policy, { onSuccess: () => void navigate(policy.name) })}
-          >
-            {t("run")}
-          </Menu.Item>
-          <Menu.Item onClick={() => setEditing(policy)}>{common("edit")}</Menu.Item>
-          <Menu.Item color="red" onClick={() => setDeleting(policy)}>
-            {common("delete")}
-          </Menu.Item>
+          {canRun && (
+            <Menu.Item
+              disabled={!policy.enabled}
+              onClick={() => run.mutate(policy, { onSuccess: () => void navigate(policy.name) })}
+            >
+              {t("run")}
+            </Menu.Item>
+          )}
+          {canUpdate && <Menu.Item onClick={() => setEditing(policy)}>{common("edit")}</Menu.Item>}
+          {canDelete && (
+            <Menu.Item color="red" onClick={() => setDeleting(policy)}>
+              {common("delete")}
+            </Menu.Item>
+          )}
         </RowMenu>
       ),
     },
   ];
-  const add = (
+  const add = can("preheat-policy:create") && (
     <Button leftSection={<Plus size={16} />} onClick={() => setEditing({})}>
       {t("addPolicy")}
     </Button>
@@ -108,9 +127,7 @@ export function PreheatPoliciesPage(): ReactNode {
           title={t("deletePolicy")}
           submitLabel={t("deletePolicy")}
           submit={() =>
-            send("DELETE /projects/:project/preheat/policies/:policy", {
-              params: paramsOf(deleting),
-            })
+            deleteRecord("DELETE /projects/:project/preheat/policies/:policy", seen(deleting))
           }
           onClose={() => setDeleting(null)}
         >

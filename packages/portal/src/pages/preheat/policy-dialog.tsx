@@ -12,6 +12,7 @@ import {
 import type { ReactNode } from "react";
 import { send } from "../../api/client.ts";
 import { useJson } from "../../api/queries.ts";
+import { saveRecord } from "../../api/records.ts";
 import { useProject } from "../../api/session.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { joinPatterns } from "../../components/patterns.ts";
@@ -55,18 +56,21 @@ export function PolicyDialog({ policy, onClose }: PolicyDialogProps): ReactNode 
     providers[0];
   const hasZone = chosen?.provider.startsWith(builtInPreheatVendor) && !/seed/.test(values.scope);
   const isScheduled = values.trigger === "scheduled";
-  const body = {
-    name: values.name.trim(),
-    description: values.description,
-    enabled: policy.enabled ?? true,
-    provider_id: chosen?.id ?? policy.provider_id,
+  const bodyOf = (each: typeof values) => ({
+    name: each.name.trim(),
+    description: each.description,
     ...encodePreheatSettings({
-      ...values,
-      repository: joinPatterns(values.repository),
-      tag: joinPatterns(values.tag),
-      cron: values.schedule.cron,
-      zone: hasZone ? values.zone.trim() : "",
+      ...each,
+      repository: joinPatterns(each.repository),
+      tag: joinPatterns(each.tag),
+      cron: each.schedule.cron,
+      zone: each.zone.trim(),
     }),
+  });
+  const before = { ...bodyOf(form.getInitialValues()), provider_id: policy.provider_id };
+  const after = {
+    ...bodyOf({ ...values, zone: hasZone || chosen === undefined ? values.zone : "" }),
+    provider_id: chosen?.id ?? policy.provider_id,
   };
   const selections = (text: string) => [{ pattern: joinPatterns(text), excludes: false }];
   const input = (field: "repository" | "tag" | "label" | "zone") => (
@@ -89,10 +93,15 @@ export function PolicyDialog({ policy, onClose }: PolicyDialogProps): ReactNode 
       }
       submit={() =>
         isNew
-          ? send("POST /projects/:project/preheat/policies", { params: { project }, body })
-          : send("PUT /projects/:project/preheat/policies/:policy", {
+          ? send("POST /projects/:project/preheat/policies", {
+              params: { project },
+              body: { ...after, enabled: true },
+            })
+          : saveRecord("PUT /projects/:project/preheat/policies/:policy", {
               params: { project, policy: policy.name ?? "" },
-              body,
+              shown: policy,
+              before,
+              after,
             })
       }
       onClose={onClose}

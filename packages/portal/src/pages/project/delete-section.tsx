@@ -4,6 +4,7 @@ import { Alert, Button, Stack, Text, TextInput } from "@mantine/core";
 import { type ReactNode, useState } from "react";
 import { send } from "../../api/client.ts";
 import { useJson } from "../../api/queries.ts";
+import { ifUnchanged } from "../../api/records.ts";
 import { useProject, useSession } from "../../api/session.ts";
 import { Section } from "../../components/page.tsx";
 import { batchOf } from "../../components/selection.ts";
@@ -55,7 +56,20 @@ function DeleteDialog({ onClose }: { onClose: () => void }): ReactNode {
       batch={batchOf(name)}
       // Without the typed name, the registry refuses if a repository has appeared meanwhile.
       remove={(_, query) =>
-        send("DELETE /projects/:project", { params, query: { recursive: isConfirmed, ...query } })
+        ifUnchanged(
+          "GET /projects/:project",
+          {
+            params,
+            shown: { repositories: count },
+            part: ({ repo_count = 0 }) => ({ repositories: repo_count }),
+          },
+          (headers) =>
+            send("DELETE /projects/:project", {
+              params,
+              query: { recursive: isConfirmed, ...query },
+              headers,
+            }),
+        )
       }
       findInUse={(_, isPermanent) => [
         send("GET /projects/:project/in-use", { params }),

@@ -5,7 +5,9 @@ import type { ApiImmutableRule } from "@sampan/registry/schema";
 import { Lock, Plus } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { send } from "../../api/client.ts";
+import { merge } from "../../api/merge.ts";
 import { useAction, usePage } from "../../api/queries.ts";
+import { type Condition, ifUnchanged } from "../../api/records.ts";
 import { useProject } from "../../api/session.ts";
 import { type Column, DataTable } from "../../components/data-table.tsx";
 import { ConfirmDialog } from "../../components/dialogs.tsx";
@@ -23,34 +25,51 @@ const rulesMax = 15;
 export function ImmutableTagsPage(): ReactNode {
   const t = useText();
   const common = useCommonText();
-  const params = { project: useProject().project.name };
+  const { project, can } = useProject();
+  const params = { project: project.name };
+  const [canUpdate, canDelete] = [can("immutable-tag:update"), can("immutable-tag:delete")];
   const rules = usePage("GET /projects/:project/immutabletagrules", {
     params,
     query: { page_size: -1 },
   });
   const [editing, setEditing] = useState<ApiImmutableRule | null>(null);
   const [deleting, setDeleting] = useState<ApiImmutableRule | null>(null);
-  const toggle = useAction(
-    (rule: ApiImmutableRule) =>
+  const ifRuleUnchanged = (
+    seen: { readonly shown: ApiImmutableRule; readonly isEdit?: boolean },
+    write: (headers: Condition, current: ApiImmutableRule) => Promise<unknown>,
+  ) =>
+    ifUnchanged(
+      "GET /projects/:project/immutabletagrules",
+      {
+        params,
+        query: { page_size: -1 },
+        ...seen,
+        part: (all) => all.find(({ id }) => id === seen.shown.id),
+      },
+      write,
+    );
+  const update = (shown: ApiImmutableRule, after: ApiImmutableRule, isEdit: boolean) =>
+    ifRuleUnchanged({ shown, isEdit }, (headers, current) =>
       send("PUT /projects/:project/immutabletagrules/:rule", {
-        params: { ...params, rule: rule.id ?? "" },
-        body: { ...rule, disabled: !rule.disabled },
+        params: { ...params, rule: shown.id ?? "" },
+        body: merge({ before: shown, after, shown, current }),
+        headers,
       }),
+    );
+  const toggle = useAction(
+    (rule: ApiImmutableRule) => update(rule, { ...rule, disabled: !rule.disabled }, false),
     { success: common("saved") },
   );
   const save = (body: ApiImmutableRule) =>
-    body.id === undefined
+    editing?.id === undefined
       ? send("POST /projects/:project/immutabletagrules", { params, body })
-      : send("PUT /projects/:project/immutabletagrules/:rule", {
-          params: { ...params, rule: body.id },
-          body,
-        });
+      : update(editing, body, true);
   const isFull = (rules.data?.total ?? 0) >= rulesMax;
   const nameOf = (rule: ApiImmutableRule): string => {
     const { tags, repositories } = ruleValues(rule);
     return `${repositories.pattern}:${tags.pattern}`;
   };
-  const columns: Column<ApiImmutableRule>[] = [
+  const columns: (Column<ApiImmutableRule> | false)[] = [
     {
       title: t("rule"),
       cell: (rule) => (
@@ -71,20 +90,23 @@ export function ImmutableTagsPage(): ReactNode {
         <Switch
           aria-label={`${t("rule")} ${nameOf(rule)}`}
           checked={!rule.disabled}
+          disabled={!canUpdate}
           onChange={() => toggle.mutate(rule)}
         />
       ),
     },
-    {
+    (canUpdate || canDelete) && {
       title: common("actions"),
       align: "right",
       width: 80,
       cell: (rule) => (
         <RowMenu name={nameOf(rule)}>
-          <Menu.Item onClick={() => setEditing(rule)}>{common("edit")}</Menu.Item>
-          <Menu.Item color="red" onClick={() => setDeleting(rule)}>
-            {common("delete")}
-          </Menu.Item>
+          {canUpdate && <Menu.Item onClick={() => setEditing(rule)}>{common("edit")}</Menu.Item>}
+          {canDelete && (
+            <Menu.Item color="red" onClick={() => setDeleting(rule)}>
+              {common("delete")}
+            </Menu.Item>
+          )}
         </RowMenu>
       ),
     },
@@ -99,9 +121,11 @@ export function ImmutableTagsPage(): ReactNode {
         </>
       }
       actions={
-        <Button leftSection={<Plus size={16} />} disabled={isFull} onClick={() => setEditing({})}>
-          {t("addRule")}
-        </Button>
+        can("immutable-tag:create") && (
+          <Button leftSection={<Plus size={16} />} disabled={isFull} onClick={() => setEditing({})}>
+            {t("addRule")}
+          </Button>
+        )
       }
     >
       <DataTable
@@ -118,9 +142,12 @@ export function ImmutableTagsPage(): ReactNode {
           submitLabel={t("deleteRule")}
           success={t("ruleDeleted")}
           submit={() =>
-            send("DELETE /projects/:project/immutabletagrules/:rule", {
-              params: { ...params, rule: deleting.id ?? "" },
-            })
+            ifRuleUnchanged({ shown: deleting }, (headers) =>
+              send("DELETE /projects/:project/immutabletagrules/:rule", {
+                params: { ...params, rule: deleting.id ?? "" },
+                headers,
+              }),
+            )
           }
           onClose={() => setDeleting(null)}
         >

@@ -6,6 +6,8 @@ import type { ApiLabel } from "@sampan/registry/schema";
 import { Check } from "lucide-react";
 import type { ReactNode } from "react";
 import { send } from "../../api/client.ts";
+import { useEdit } from "../../api/edits.ts";
+import { saveRecord } from "../../api/records.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { LabelBadge } from "../../components/label-badge.tsx";
 import { parseColor, textColorOn } from "../../components/label-colors.ts";
@@ -64,6 +66,7 @@ export function LabelDialog({ label, scope, onClose }: LabelDialogProps): ReactN
     description: form.values.description.trim(),
     color: parseColor(form.values.color) ?? form.values.color.trim(),
   };
+  const edit = useEdit(label, body);
   return (
     <FormDialog
       title={t(label ? "editLabel" : "newLabel")}
@@ -72,7 +75,7 @@ export function LabelDialog({ label, scope, onClose }: LabelDialogProps): ReactN
       validate={() => !form.validate().hasErrors}
       submit={() =>
         label
-          ? send("PUT /labels/:label", { params: { label: label.id }, body })
+          ? saveRecord("PUT /labels/:label", { params: { label: label.id }, ...edit })
           : send("POST /labels", { body })
       }
       onClose={onClose}

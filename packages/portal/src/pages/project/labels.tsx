@@ -4,9 +4,9 @@ import { Button, Menu } from "@mantine/core";
 import type { ApiLabel } from "@sampan/registry/schema";
 import { Plus, Tags } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { send } from "../../api/client.ts";
 import { usePage } from "../../api/queries.ts";
-import { useProject } from "../../api/session.ts";
+import { deleteRecord } from "../../api/records.ts";
+import { useCan, useProject } from "../../api/session.ts";
 import { type Column, DataTable } from "../../components/data-table.tsx";
 import { ConfirmDialog } from "../../components/dialogs.tsx";
 import { LabelBadge } from "../../components/label-badge.tsx";
@@ -36,7 +36,9 @@ function Labels({ scope }: { scope: LabelScope }): ReactNode {
   });
   const [editing, setEditing] = useState<ApiLabel | "new" | null>(null);
   const [deleting, setDeleting] = useState<ApiLabel | null>(null);
-  const columns: Column<ApiLabel>[] = [
+  const can = useCan();
+  const [canUpdate, canDelete] = [can("label:update"), can("label:delete")];
+  const columns: (Column<ApiLabel> | false)[] = [
     { title: t("label"), sort: "name", cell: (label) => <LabelBadge label={label} /> },
     {
       title: common("description"),
@@ -49,21 +51,23 @@ function Labels({ scope }: { scope: LabelScope }): ReactNode {
       visibleFrom: "md",
       cell: (label) => <Time value={label.creation_time} />,
     },
-    {
+    (canUpdate || canDelete) && {
       title: common("actions"),
       align: "right",
       cell: (label) => (
         <RowMenu name={label.name}>
-          <Menu.Item onClick={() => setEditing(label)}>{common("edit")}</Menu.Item>
-          <Menu.Item color="red" onClick={() => setDeleting(label)}>
-            {common("delete")}
-          </Menu.Item>
+          {canUpdate && <Menu.Item onClick={() => setEditing(label)}>{common("edit")}</Menu.Item>}
+          {canDelete && (
+            <Menu.Item color="red" onClick={() => setDeleting(label)}>
+              {common("delete")}
+            </Menu.Item>
+          )}
         </RowMenu>
       ),
     },
   ];
   const isGlobal = scope.scope === "g";
-  const create = (
+  const create = can("label:create") && (
     <Button leftSection={<Plus size={16} />} onClick={() => setEditing("new")}>
       {t("newLabel")}
     </Button>
@@ -94,7 +98,12 @@ function Labels({ scope }: { scope: LabelScope }): ReactNode {
           title={t("deleteLabel")}
           submitLabel={t("deleteLabel")}
           success={t("labelDeleted")}
-          submit={() => send("DELETE /labels/:label", { params: { label: deleting.id } })}
+          submit={() =>
+            deleteRecord("DELETE /labels/:label", {
+              params: { label: deleting.id },
+              shown: deleting,
+            })
+          }
           onClose={() => setDeleting(null)}
         >
           {t("deleteLabelWarning", { name: deleting.name })}

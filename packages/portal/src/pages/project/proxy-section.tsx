@@ -4,8 +4,10 @@ import { Badge, Button, Checkbox, NativeSelect, SimpleGrid, Stack, TextInput } f
 import { useForm } from "@mantine/form";
 import { type ApiMetadata, type ApiProjectSummary, projectSetting } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
-import { send } from "../../api/client.ts";
-import { useAction } from "../../api/queries.ts";
+import { useShownInForm } from "../../api/edits.ts";
+import { touchedFields } from "../../api/merge.ts";
+import { queryClient, useAction } from "../../api/queries.ts";
+import { saveFields } from "../../api/records.ts";
 import { useProject } from "../../api/session.ts";
 import { NumberField } from "../../components/number-field.tsx";
 import { Section } from "../../components/page.tsx";
@@ -61,12 +63,18 @@ export function ProxySection({
   const common = useCommonText();
   const { project } = useProject();
   const form = useForm({ initialValues: valuesOf(project.metadata) });
+  const shown = useShownInForm(form, project, valuesOf(project.metadata));
   const save = useAction(
-    (values: ProxyValues) =>
-      send("PUT /projects/:project", {
+    async (values: ProxyValues) => {
+      const metadata = touchedFields(metadataOf(valuesOf(shown.metadata)), metadataOf(values));
+      await saveFields("PUT /projects/:project", {
         params: { project: project.name },
-        body: { metadata: metadataOf(values) },
-      }),
+        shown,
+        body: { metadata },
+      });
+      await queryClient.invalidateQueries();
+      form.resetDirty(values);
+    },
     { success: common("saved"), showsError: true },
   );
   const submit = form.onSubmit((values) => {

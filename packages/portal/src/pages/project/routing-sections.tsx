@@ -1,10 +1,14 @@
 // The settings of a mirror and of a virtual project, which only system administrators change.
 
 import { Button, Checkbox, Fieldset, Stack, Text, TextInput } from "@mantine/core";
-import type { ApiProjectUpdate } from "@sampan/registry/schema";
-import { type ReactNode, useState } from "react";
+import { useForm } from "@mantine/form";
+import type { ApiProject } from "@sampan/registry/schema";
+import type { ReactNode } from "react";
 import { send } from "../../api/client.ts";
-import { useAction } from "../../api/queries.ts";
+import { useShownInForm } from "../../api/edits.ts";
+import { touchedFields } from "../../api/merge.ts";
+import { queryClient, useAction } from "../../api/queries.ts";
+import { ifUnchanged } from "../../api/records.ts";
 import { useProject, useSession } from "../../api/session.ts";
 import { Section } from "../../components/page.tsx";
 import { ErrorAlert } from "../../components/states.tsx";
@@ -12,22 +16,27 @@ import { useCommonText } from "../../i18n/shared-messages.ts";
 import { MembersInput } from "./members-input.tsx";
 import { useText } from "./messages.ts";
 
+function routingOf({ mirror = false, mirror_host = "", virtual_members = [] }: ApiProject) {
+  return { mirror, mirror_host, virtual_members };
+}
+
+function useRoutingForm() {
+  const saved = routingOf(useProject().project);
+  const form = useForm({ initialValues: saved });
+  return { form, shown: useShownInForm(form, saved, saved) };
+}
+
 export function MirrorSection(): ReactNode {
   const t = useText();
-  const { project } = useProject();
-  const [mirror, setMirror] = useState(project.mirror === true);
-  const [host, setHost] = useState(project.mirror_host ?? "");
+  const routing = useRoutingForm();
+  const { form } = routing;
+  const { mirror } = form.values;
   return (
-    <RoutingForm
-      title={t("mirror")}
-      hint={t("mirrorHint")}
-      body={{ mirror, mirror_host: host.trim() }}
-    >
+    <RoutingForm title={t("mirror")} hint={t("mirrorHint")} {...routing}>
       <Checkbox
         label={t("mirrorOn")}
         description={t("mirrorWarning")}
-        checked={mirror}
-        onChange={({ target }) => setMirror(target.checked)}
+        {...form.getInputProps("mirror", { type: "checkbox" })}
       />
       {mirror && (
         <TextInput
@@ -35,8 +44,7 @@ export function MirrorSection(): ReactNode {
           placeholder={t("mirrorHostEmpty")}
           autoCapitalize="none"
           maxLength={255}
-          value={host}
-          onChange={({ target }) => setHost(target.value)}
+          {...form.getInputProps("mirror_host")}
         />
       )}
     </RoutingForm>
@@ -45,28 +53,46 @@ export function MirrorSection(): ReactNode {
 
 export function VirtualSection(): ReactNode {
   const t = useText();
-  const [members, setMembers] = useState(useProject().project.virtual_members ?? []);
+  const routing = useRoutingForm();
+  const { values, setFieldValue } = routing.form;
   return (
-    <RoutingForm title={t("served")} hint={t("servedHint")} body={{ virtual_members: members }}>
-      <MembersInput value={members} onChange={setMembers} />
+    <RoutingForm title={t("served")} hint={t("servedHint")} {...routing}>
+      <MembersInput
+        value={values.virtual_members}
+        onChange={(members) => setFieldValue("virtual_members", members)}
+      />
     </RoutingForm>
   );
 }
 
-interface FormProps {
+interface FormProps extends ReturnType<typeof useRoutingForm> {
   readonly title: string;
   readonly hint: string;
-  readonly body: ApiProjectUpdate;
   readonly children: ReactNode;
 }
 
-function RoutingForm({ title, hint, body, children }: FormProps): ReactNode {
+function RoutingForm({ title, hint, form, shown, children }: FormProps): ReactNode {
   const t = useText();
   const common = useCommonText();
   const { isAdmin } = useSession();
-  const { name } = useProject().project;
+  const params = { project: useProject().project.name };
   const save = useAction(
-    (body: ApiProjectUpdate) => send("PUT /projects/:project", { params: { project: name }, body }),
+    async () => {
+      const { values } = form;
+      const body = touchedFields(shown, { ...values, mirror_host: values.mirror_host.trim() });
+      await ifUnchanged(
+        "GET /projects/:project",
+        { params, shown, part: routingOf, isEdit: true },
+        (headers, current) =>
+          send("PUT /projects/:project", {
+            params,
+            body: body.virtual_members ? body : { ...current, virtual_members: undefined, ...body },
+            headers,
+          }),
+      );
+      await queryClient.invalidateQueries();
+      form.resetDirty(values);
+    },
     { success: common("saved"), showsError: true },
   );
   return (
@@ -75,7 +101,7 @@ function RoutingForm({ title, hint, body, children }: FormProps): ReactNode {
         aria-label={title}
         onSubmit={(event) => {
           event.preventDefault();
-          save.mutate(body);
+          save.mutate();
         }}
       >
         <Fieldset variant="unstyled" disabled={!isAdmin}>

@@ -4,6 +4,7 @@ import { Group, NativeSelect, Paper, TextInput } from "@mantine/core";
 import { useForm } from "@mantine/form";
 import type { ApiImmutableRule } from "@sampan/registry/schema";
 import { type ReactNode, use } from "react";
+import { useEdited } from "../../api/edits.ts";
 import { ProjectContext } from "../../api/session.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { joinPatterns } from "../../components/patterns.ts";
@@ -30,7 +31,7 @@ export function RuleDialog({ save, rule, onClose }: RuleDialogProps): ReactNode 
     validate: { tags: { pattern }, repositories: { pattern } },
   });
   const isNew = rule.id === undefined;
-  const body = { ...rule, ...apiRule(form.values) };
+  const body = useEdited(isNew ? null : rule, { ...rule, ...apiRule(form.values) });
   const project = use(ProjectContext)?.project.name;
   const selections = (field: keyof RuleValues) => {
     const { pattern, mode } = form.values[field];

@@ -1,10 +1,17 @@
 // A project's settings: visibility, quota, proxy cache and deletion.
 
 import { Button, Group, Stack, Text } from "@mantine/core";
-import { type Visibility, visibilityMetadata, visibilityOf } from "@sampan/registry/schema";
+import {
+  type ApiProject,
+  type Visibility,
+  visibilityMetadata,
+  visibilityOf,
+} from "@sampan/registry/schema";
 import { type ReactNode, useState } from "react";
 import { send } from "../../api/client.ts";
+import { useShown } from "../../api/edits.ts";
 import { useJson } from "../../api/queries.ts";
+import { ifUnchanged } from "../../api/records.ts";
 import { useProject, useSession } from "../../api/session.ts";
 import { useAllowedVisibilities } from "../../api/visibility.ts";
 import { ConfirmDialog } from "../../components/dialogs.tsx";
@@ -26,6 +33,12 @@ export function ProjectSettingsPage(): ReactNode {
   });
   const { isAdmin } = useSession();
   const isVirtual = useProject().project.virtual_members !== undefined;
+  if (!useProject().can("project:update"))
+    return (
+      <Stack maw={860}>
+        <DeleteSection />
+      </Stack>
+    );
   return (
     <Stack maw={860}>
       <Loaded query={summary}>
@@ -59,6 +72,9 @@ function VisibilitySection(): ReactNode {
   const offered = useAllowedVisibilities().filter((each) => each !== current);
   const needsLogin = useSession().info.sampan_anonymous_access === false;
   const [change, setChange] = useState<Visibility | null>(null);
+  const params = { project: name };
+  const shown = useShown({ visibility: common(current) }, change !== null);
+  const part = (project: ApiProject) => ({ visibility: common(visibilityOf(project.metadata)) });
   return (
     <Section
       title={t("visibility")}
@@ -81,10 +97,16 @@ function VisibilitySection(): ReactNode {
           submitLabel={t(actions[change])}
           success={common("saved")}
           submit={() =>
-            send("PUT /projects/:project", {
-              params: { project: name },
-              body: { metadata: visibilityMetadata(change) },
-            })
+            ifUnchanged(
+              "GET /projects/:project",
+              { params, shown, part, labelOf: () => t("visibility") },
+              (headers) =>
+                send("PUT /projects/:project", {
+                  params,
+                  body: { metadata: visibilityMetadata(change) },
+                  headers,
+                }),
+            )
           }
           onClose={() => setChange(null)}
         >

@@ -6,7 +6,9 @@ import { Play } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { useNavigate } from "react-router";
 import { send } from "../../api/client.ts";
+import { useShown } from "../../api/edits.ts";
 import { keyOf, queryClient, useAction } from "../../api/queries.ts";
+import { deleteRecord, ifUnchanged, switchRecord } from "../../api/records.ts";
 import { ConfirmDialog } from "../../components/dialogs.tsx";
 import { RowMenu } from "../../components/toolbar.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
@@ -28,23 +30,25 @@ export function PolicyActions({ policy, isOwnPage = false }: PolicyActionsProps)
   const params = { policy: id };
   const [dialog, setDialog] = useState<"edit" | "preview" | "delete" | null>(null);
   const close = (): void => setDialog(null);
-  const run = useAction(() => send("POST /replication/executions", { body: { policy_id: id } }), {
-    success: t("runStarted", { name }),
-  });
+  const seen = { params, shown: useShown(policy, dialog === "delete") };
+  const run = useAction(
+    () =>
+      ifUnchanged("GET /replication/policies/:policy", seen, (headers) =>
+        send("POST /replication/executions", { body: { policy_id: id }, headers }),
+      ),
+    { success: t("runStarted", { name }) },
+  );
   const toggle = useAction(
-    async () => {
-      // PUT replaces the whole policy, and the copy on screen may be old.
-      const current = await send("GET /replication/policies/:policy", { params });
-      await send("PUT /replication/policies/:policy", {
-        params,
-        body: { ...current, enabled: !enabled },
-      });
-    },
+    () =>
+      switchRecord("PUT /replication/policies/:policy", seen, {
+        isOn: !enabled,
+        fields: { enabled: !enabled },
+      }),
     { success: t(enabled ? "policyDisabled" : "policyEnabled", { name }) },
   );
 
   async function remove(): Promise<void> {
-    await send("DELETE /replication/policies/:policy", { params });
+    await deleteRecord("DELETE /replication/policies/:policy", seen);
     if (!isOwnPage) return;
     // Otherwise the reload after the action could ask for the deleted policy.
     queryClient.removeQueries({ queryKey: [keyOf("GET /replication/policies/:policy", params)] });

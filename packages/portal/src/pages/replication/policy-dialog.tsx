@@ -6,6 +6,8 @@ import type { ApiRegistry, ApiReplicationPolicy } from "@sampan/registry/schema"
 import { useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { send } from "../../api/client.ts";
+import { useEdit, useShown } from "../../api/edits.ts";
+import { saveRecord } from "../../api/records.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { isValidSchedule, ScheduleInput } from "../../components/schedule-input.tsx";
 import { ErrorAlert } from "../../components/states.tsx";
@@ -44,10 +46,12 @@ export function PolicyDialog({ policy, onClose }: PolicyDialogProps): ReactNode 
     if (value === "pull" && trigger === "event_based") form.setFieldValue("trigger", "manual");
   });
 
+  const body = policyRequest(form.values, useShown(policy));
+  const edit = useEdit(policy, body);
+
   function submit(): Promise<unknown> {
-    const body = policyRequest(form.values, policy);
     return policy
-      ? send("PUT /replication/policies/:policy", { params: { policy: policy.id }, body })
+      ? saveRecord("PUT /replication/policies/:policy", { params: { policy: policy.id }, ...edit })
       : send("POST /replication/policies", { body });
   }
 

@@ -1,5 +1,4 @@
-// Converts between the policy form and the API. PUT resets the fields that it omits, so the form
-// holds every field of a policy.
+// Converts between the policy form and the API.
 
 import type {
   ApiReplicationFilter,

@@ -5,7 +5,9 @@ import type { ApiRegistry } from "@sampan/registry/schema";
 import { Plus, Server } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { noSessionRenewal, send } from "../../api/client.ts";
+import { useShown } from "../../api/edits.ts";
 import { useAction, usePage } from "../../api/queries.ts";
+import { deleteRecord } from "../../api/records.ts";
 import { useRefresh } from "../../components/clock.ts";
 import { type Column, DataTable } from "../../components/data-table.tsx";
 import { ConfirmDialog } from "../../components/dialogs.tsx";
@@ -122,6 +124,7 @@ function RegistryMenu({ registry }: { readonly registry: ApiRegistry }): ReactNo
   const { id, name } = registry;
   const [dialog, setDialog] = useState<"edit" | "delete" | null>(null);
   const close = (): void => setDialog(null);
+  const shown = useShown(registry, dialog === "delete");
   const test = useAction(() => send("POST /registries/ping", { body: { id } }), {
     success: t("testPassed"),
   });
@@ -140,7 +143,9 @@ function RegistryMenu({ registry }: { readonly registry: ApiRegistry }): ReactNo
           title={t("deleteRegistry", { name })}
           submitLabel={common("delete")}
           success={t("deleted", { name })}
-          submit={() => send("DELETE /registries/:registry", { params: { registry: id } })}
+          submit={() =>
+            deleteRecord("DELETE /registries/:registry", { params: { registry: id }, shown })
+          }
           onClose={close}
         >
           {t("deleteWarning", { url: registry.url })}

@@ -18,7 +18,9 @@ import type { ApiRegistry, ApiRegistryPing } from "@sampan/registry/schema";
 import { ChevronDown, ChevronRight, CircleCheck, PlugZap } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { send } from "../../api/client.ts";
+import { useEdit } from "../../api/edits.ts";
 import { useAction } from "../../api/queries.ts";
+import { saveRecord } from "../../api/records.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { ErrorAlert } from "../../components/states.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
@@ -75,6 +77,7 @@ export function RegistryDialog({ registry, onClose }: RegistryDialogProps): Reac
   const stored = storedSecrets(values, registry);
   const ping = registryPing(values, registry);
   const provider = providers[values.type];
+  const edit = useEdit(registry, { ...registryChange(values), force });
 
   function changeProvider(text: string): void {
     const type = providerOf(text);
@@ -102,9 +105,10 @@ export function RegistryDialog({ registry, onClose }: RegistryDialogProps): Reac
       validate={() => !form.validate().hasErrors}
       submit={() =>
         registry
-          ? send("PUT /registries/:registry", {
+          ? saveRecord("PUT /registries/:registry", {
               params: { registry: registry.id },
-              body: { ...registryChange(values), force },
+              ...edit,
+              bodyOf: (record) => registryChange(registryFormOf(record)),
             })
           : send("POST /registries", { body: { ...registryRequest(values), force } })
       }

@@ -5,7 +5,10 @@ import type { ApiRetentionExecution, ApiRetentionPolicy } from "@sampan/registry
 import { History } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { request, send } from "../../api/client.ts";
+import { useShown } from "../../api/edits.ts";
 import { useAction, usePage } from "../../api/queries.ts";
+import { type Condition, ifUnchanged } from "../../api/records.ts";
+import { useProject } from "../../api/session.ts";
 import { type Column, DataTable } from "../../components/data-table.tsx";
 import { ConfirmDialog } from "../../components/dialogs.tsx";
 import { useListState } from "../../components/list-state.ts";
@@ -16,7 +19,7 @@ import { useCommonText } from "../../i18n/shared-messages.ts";
 import { PeriodNote } from "../undo/period.tsx";
 import { ExecutionDialog } from "./execution-dialog.tsx";
 import { useText } from "./messages.ts";
-import { ruleKey } from "./policy-changes.ts";
+import { policyContent } from "./policy-changes.ts";
 import { RuleSummary } from "./rule-summary.tsx";
 
 export function Executions({ policy }: { readonly policy: ApiRetentionPolicy }): ReactNode {
@@ -32,10 +35,13 @@ export function Executions({ policy }: { readonly policy: ApiRetentionPolicy }):
   });
   const [openId, setOpenId] = useState<number | null>(null);
   const [isConfirming, setConfirming] = useState(false);
-  const start = async (isDryRun: boolean): Promise<void> => {
+  const shown = policyContent(useShown(policy, isConfirming));
+  const canRun = useProject().can("tag-retention:update");
+  const start = async (isDryRun: boolean, condition?: Condition): Promise<void> => {
     const { headers } = await request("POST /retentions/:policy/executions", {
       params,
       body: { dry_run: isDryRun },
+      headers: condition,
     });
     list.set({});
     setOpenId(Number(headers.get("Location")?.split("/").at(-1)));
@@ -66,7 +72,7 @@ export function Executions({ policy }: { readonly policy: ApiRetentionPolicy }):
       cell: (row) => (
         <Group gap="xs">
           <StatusBadge status={row.status} />
-          {isUnfinished(row.status) && (
+          {canRun && isUnfinished(row.status) && (
             <Button variant="default" size="compact-xs" onClick={() => stop.mutate(row.id)}>
               {common("stop")}
             </Button>
@@ -95,7 +101,7 @@ export function Executions({ policy }: { readonly policy: ApiRetentionPolicy }):
   const rows = executions.data?.rows ?? [];
   const cannotStart = rules.length === 0 || rows.some(({ status }) => isUnfinished(status));
   const opened = rows.find(({ id }) => id === openId);
-  const actions = (
+  const actions = canRun && (
     <>
       <Button disabled={cannotStart} loading={dryRun.isPending} onClick={() => dryRun.mutate()}>
         {t("dryRun")}
@@ -120,13 +126,19 @@ export function Executions({ policy }: { readonly policy: ApiRetentionPolicy }):
           title={t("run")}
           size="lg"
           submitLabel={t("runAndDelete")}
-          submit={() => start(false)}
+          submit={() =>
+            ifUnchanged(
+              "GET /retentions/:policy",
+              { params, shown, part: policyContent },
+              (headers) => start(false, headers),
+            )
+          }
           onClose={() => setConfirming(false)}
         >
           <Stack gap="sm">
             {t(policy.unit === "tag" ? "runWarningTags" : "runWarningArtifacts")}
             {rules.map((rule) => (
-              <RuleSummary key={ruleKey(rule)} rule={rule} />
+              <RuleSummary key={JSON.stringify(rule)} rule={rule} />
             ))}
             <PeriodNote />
           </Stack>

@@ -18,8 +18,6 @@ export const { useText, text } = defineMessages(
     editRule: "Edit rule",
     deleteRule: "Delete rule",
     deleteRuleWarning: "The next execution may delete what only this rule retains.",
-    ruleChanged:
-      "Someone else has changed or deleted this rule. Check the current rules and try again.",
     retain: "Retain",
     latestPushedK: "The most recently pushed",
     latestPulledN: "The most recently pulled",
@@ -164,7 +162,6 @@ export const { useText, text } = defineMessages(
     editRule: "编辑规则",
     deleteRule: "删除规则",
     deleteRuleWarning: "下次执行可能会删除仅由此规则保留的内容。",
-    ruleChanged: "此规则已被他人修改或删除。请查看当前规则后重试。",
     retain: "保留",
     latestPushedK: "最近推送的若干个",
     latestPulledN: "最近拉取的若干个",

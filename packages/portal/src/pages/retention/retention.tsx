@@ -15,7 +15,7 @@ import { Rules } from "./rules.tsx";
 import { SettingsDialog } from "./settings-dialog.tsx";
 
 export function RetentionPage(): ReactNode {
-  const { project } = useProject();
+  const { project, can } = useProject();
   const id = project.metadata["retention_id"] ?? "";
   const stored = useJson("GET /retentions/:policy", { params: { policy: id }, enabled: id !== "" });
   if (id === "") return <Rules policy={emptyRetentionPolicy(project.project_id)} />;
@@ -25,7 +25,7 @@ export function RetentionPage(): ReactNode {
         <Stack gap="xl">
           <Rules policy={policy} />
           <Settings policy={policy} />
-          <Executions policy={policy} />
+          {can("tag-retention:list") && <Executions policy={policy} />}
         </Stack>
       )}
     </Loaded>
@@ -36,7 +36,7 @@ function Settings({ policy }: { readonly policy: ApiRetentionPolicy }): ReactNod
   const t = useText();
   const [isEditing, setEditing] = useState(false);
   const { cron, next_scheduled_time: next } = policy.trigger?.settings ?? {};
-  const edit = (
+  const edit = useProject().can("tag-retention:update") && (
     <Button variant="default" onClick={() => setEditing(true)}>
       {t("editSettings")}
     </Button>

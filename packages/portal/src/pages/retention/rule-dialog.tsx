@@ -20,6 +20,7 @@ import {
   retentionTemplates,
 } from "@sampan/registry/schema";
 import { type ReactNode, use } from "react";
+import { useEdited } from "../../api/edits.ts";
 import { useJson } from "../../api/queries.ts";
 import { ProjectContext } from "../../api/session.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
@@ -27,14 +28,12 @@ import { joinPatterns } from "../../components/patterns.ts";
 import { RuleMatches } from "../../components/rule-matches.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { useText } from "./messages.ts";
-import { replaceRule } from "./policy-changes.ts";
 import { RuleSummary } from "./rule-summary.tsx";
 
 export interface RuleDialogProps {
   /** Null adds a rule. */
   readonly rule: ApiRetentionRule | null;
-  /** Saves a rule of the system, which has no project, labels or expiry. */
-  readonly save?: (rule: ApiRetentionRule) => Promise<unknown>;
+  readonly save: (rule: ApiRetentionRule) => Promise<unknown>;
   readonly onClose: () => void;
 }
 
@@ -55,7 +54,7 @@ export function RuleDialog({ rule, save, onClose }: RuleDialogProps): ReactNode 
   const labels = [
     useJson("GET /labels", {
       query: { scope: "p", project_id, page_size: 100 },
-      enabled: !save,
+      enabled: project !== "",
     }),
     useJson("GET /labels", { query: { scope: "g", page_size: 100 } }),
   ].flatMap(({ data = [] }) => data.map(({ name }) => name));
@@ -83,7 +82,7 @@ export function RuleDialog({ rule, save, onClose }: RuleDialogProps): ReactNode 
   });
   const { values } = form;
   const joined = (each: RetentionSelection) => ({ ...each, pattern: joinPatterns(each.pattern) });
-  const edited = {
+  const edited = useEdited(rule, {
     ...rule,
     ...encodeRetentionRule({
       ...values,
@@ -92,7 +91,7 @@ export function RuleDialog({ rule, save, onClose }: RuleDialogProps): ReactNode 
       repositories: values.repositories.map(joined),
       tags: values.tags.map(joined),
     }),
-  };
+  });
   const unit = retentionTemplates[values.template];
   const templates = [...new Set([...offeredTemplates, stored.template])];
   const selection = (field: "repositories" | "tags", index: number, excludes: boolean) => (
@@ -124,7 +123,7 @@ export function RuleDialog({ rule, save, onClose }: RuleDialogProps): ReactNode 
       submitLabel={common(rule ? "save" : "add")}
       success={common("saved")}
       validate={() => !form.validate().hasErrors}
-      submit={() => save?.(edited) ?? replaceRule(project, rule, edited)}
+      submit={() => save(edited)}
       onClose={onClose}
     >
       <Group gap="xs" wrap="nowrap" align="flex-start">

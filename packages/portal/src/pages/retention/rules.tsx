@@ -8,6 +8,7 @@ import {
 } from "@sampan/registry/schema";
 import { CalendarClock, Plus } from "lucide-react";
 import { type ReactNode, useState } from "react";
+import { useShown } from "../../api/edits.ts";
 import { useAction } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
 import { type Column, LocalTable } from "../../components/data-table.tsx";
@@ -29,15 +30,26 @@ interface Row {
 export function Rules({ policy }: { readonly policy: ApiRetentionPolicy }): ReactNode {
   const t = useText();
   const common = useCommonText();
-  const project = useProject().project.name;
+  const {
+    project: { name: project },
+    can,
+  } = useProject();
+  // The first rule creates the policy.
+  const canChange = can(policy.id === undefined ? "tag-retention:create" : "tag-retention:update");
   const rows = (policy.rules ?? []).map((rule, index) => ({ rule, number: index + 1 }));
   const [editing, setEditing] = useState<{ rule: ApiRetentionRule | null } | null>(null);
   const [deleting, setDeleting] = useState<ApiRetentionRule | null>(null);
+  const shown = useShown(policy, editing !== null || deleting !== null);
   const toggle = useAction(
-    (rule: ApiRetentionRule) => replaceRule(project, rule, { ...rule, disabled: !rule.disabled }),
+    (rule: ApiRetentionRule) =>
+      replaceRule(
+        project,
+        { shown, isEdit: false },
+        { before: rule, after: { ...rule, disabled: !rule.disabled } },
+      ),
     { success: common("saved") },
   );
-  const columns: Column<Row>[] = [
+  const columns: (Column<Row> | false)[] = [
     { title: t("rule"), cell: ({ rule }) => <RuleSummary rule={rule} /> },
     {
       title: common("enabled"),
@@ -46,12 +58,12 @@ export function Rules({ policy }: { readonly policy: ApiRetentionPolicy }): Reac
         <Switch
           aria-label={t("ruleNumber", { number })}
           checked={!rule.disabled}
-          disabled={toggle.isPending}
+          disabled={!canChange || toggle.isPending}
           onChange={() => toggle.mutate(rule)}
         />
       ),
     },
-    {
+    canChange && {
       title: common("actions"),
       align: "right",
       width: 80,
@@ -67,7 +79,7 @@ export function Rules({ policy }: { readonly policy: ApiRetentionPolicy }): Reac
   ];
   const isFull = rows.length >= retentionRulesMax;
   const limit = isFull ? ` ${t("rulesFull", { max: retentionRulesMax })}` : "";
-  const add = (
+  const add = canChange && (
     <Button
       leftSection={<Plus size={16} />}
       disabled={isFull}
@@ -85,12 +97,22 @@ export function Rules({ policy }: { readonly policy: ApiRetentionPolicy }): Reac
         rowKey={({ number }) => number}
         empty={<EmptyState icon={CalendarClock} title={t("noRules")} hint={t("noRulesHint")} />}
       />
-      {editing && <RuleDialog rule={editing.rule} onClose={() => setEditing(null)} />}
+      {editing && (
+        <RuleDialog
+          rule={editing.rule}
+          save={(after) =>
+            replaceRule(project, { shown, isEdit: true }, { before: editing.rule, after })
+          }
+          onClose={() => setEditing(null)}
+        />
+      )}
       {deleting && (
         <ConfirmDialog
           title={t("deleteRule")}
           submitLabel={t("deleteRule")}
-          submit={() => replaceRule(project, deleting, null)}
+          submit={() =>
+            replaceRule(project, { shown, isEdit: false }, { before: deleting, after: null })
+          }
           onClose={() => setDeleting(null)}
         >
           <RuleSummary rule={deleting} />

@@ -3,6 +3,8 @@
 import { Radio, Stack, Text } from "@mantine/core";
 import { type ApiRetentionPolicy, retentionTrigger } from "@sampan/registry/schema";
 import { type ReactNode, useState } from "react";
+import { useEdit } from "../../api/edits.ts";
+import { touchedFields } from "../../api/merge.ts";
 import { useProject } from "../../api/session.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { isValidSchedule, ScheduleInput, scheduleOf } from "../../components/schedule-input.tsx";
@@ -21,6 +23,10 @@ export function SettingsDialog({ policy, onClose }: SettingsDialogProps): ReactN
   const project = useProject().project.name;
   const [schedule, setSchedule] = useState(scheduleOf(policy.trigger?.settings?.cron));
   const [unit, setUnit] = useState(policy.unit ?? "artifact");
+  const { shown, before, after } = useEdit(policy, {
+    unit,
+    trigger: retentionTrigger(schedule.cron),
+  });
   return (
     <FormDialog
       title={t("editSettings")}
@@ -29,7 +35,7 @@ export function SettingsDialog({ policy, onClose }: SettingsDialogProps): ReactN
       success={common("saved")}
       validate={() => isValidSchedule(schedule)}
       submit={() =>
-        changePolicy(project, () => ({ unit, trigger: retentionTrigger(schedule.cron) }))
+        changePolicy(project, { shown, isEdit: true }, () => touchedFields(before, after))
       }
       onClose={onClose}
     >

@@ -5,6 +5,8 @@ import { useForm } from "@mantine/form";
 import { type ApiRole, builtInRoleIds, withImpliedPermissions } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
 import { send } from "../../api/client.ts";
+import { useEdit } from "../../api/edits.ts";
+import { saveRecord } from "../../api/records.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { PermissionCheckboxes } from "../people/permission-picker.tsx";
@@ -32,6 +34,7 @@ export function RoleDialog({ roles, role, isNew, onClose }: RoleDialogProps): Re
   const setPermissions = (chosen: readonly string[]) =>
     form.setFieldValue("permissions", withImpliedPermissions(chosen));
   const body = { ...form.values, name: form.values.name.trim() };
+  const edit = useEdit(role, body);
   return (
     <FormDialog
       title={isNew ? t("newRole") : t("editRole", { name })}
@@ -42,7 +45,7 @@ export function RoleDialog({ roles, role, isNew, onClose }: RoleDialogProps): Re
       submit={() =>
         isNew
           ? send("POST /roles", { body })
-          : send("PUT /roles/:role", { params: { role: role.id }, body })
+          : saveRecord("PUT /roles/:role", { params: { role: role.id }, ...edit })
       }
       onClose={onClose}
     >

@@ -4,7 +4,7 @@ import { Badge, Button, Group, Menu, Text } from "@mantine/core";
 import { type ApiRole, builtInRoleIds } from "@sampan/registry/schema";
 import { Plus } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { send } from "../../api/client.ts";
+import { deleteRecord } from "../../api/records.ts";
 import { useRoles } from "../../api/roles.ts";
 import { type Column, LocalTable } from "../../components/data-table.tsx";
 import { ConfirmDialog } from "../../components/dialogs.tsx";
@@ -107,7 +107,12 @@ export function RolesPage(): ReactNode {
           title={t("deleteRole")}
           submitLabel={t("deleteRole")}
           success={t("roleDeleted")}
-          submit={() => send("DELETE /roles/:role", { params: { role: action.role.id } })}
+          submit={() =>
+            deleteRecord("DELETE /roles/:role", {
+              params: { role: action.role.id },
+              shown: action.role,
+            })
+          }
           onClose={close}
         >
           {t("deleteRoleWarning", { name: action.role.name })}

@@ -5,7 +5,8 @@ import type { ApiQuota } from "@sampan/registry/schema";
 import { Gauge } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { Link } from "react-router";
-import { send } from "../../api/client.ts";
+import { saveConfiguration } from "../../api/configuration.ts";
+import { useShown } from "../../api/edits.ts";
 import { useJson, usePage } from "../../api/queries.ts";
 import { DataTable } from "../../components/data-table.tsx";
 import { useListState } from "../../components/list-state.ts";
@@ -30,6 +31,10 @@ export function QuotasPage(): ReactNode {
   const defaultLimit = useJson("GET /configurations").data?.["storage_per_project"]?.value;
   const [editing, setEditing] = useState<ApiQuota | "default" | null>(null);
   const onClose = (): void => setEditing(null);
+  const shown = useShown(
+    { storage_per_project: { value: Number(defaultLimit) } },
+    editing === "default",
+  );
   const limit = (value: number): string => (value < 0 ? common("unlimited") : bytes(value));
   return (
     <>
@@ -106,9 +111,7 @@ export function QuotasPage(): ReactNode {
           description={t("defaultQuotaHint")}
           limit={Number(defaultLimit)}
           used={0}
-          save={(storage) =>
-            send("PUT /configurations", { body: { storage_per_project: storage } })
-          }
+          save={(storage) => saveConfiguration({ shown, change: { storage_per_project: storage } })}
           onClose={onClose}
         />
       )}

@@ -1,36 +1,34 @@
 // A form of system settings, with one button that saves all changes.
 
 import { Button, Group, Paper, Stack, Text } from "@mantine/core";
-import type { ApiConfigurationChange } from "@sampan/registry/schema";
+import type { ApiConfiguration } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
-import { send } from "../../api/client.ts";
+import { type ConfigurationEdit, saveConfiguration } from "../../api/configuration.ts";
+import { useShown } from "../../api/edits.ts";
 import { keyOf, queryClient, useAction } from "../../api/queries.ts";
 import { useUnsavedChanges } from "../../components/leave-guard.tsx";
 import { ErrorAlert } from "../../components/states.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { useText } from "./settings-messages.ts";
 
-export interface SaveSettingsFormProps {
-  readonly change: ApiConfigurationChange;
+export interface SaveSettingsFormProps extends Omit<ConfigurationEdit, "shown"> {
+  readonly items: ApiConfiguration;
   readonly isValid: boolean;
   /** Called when the edits have been saved or discarded. */
   readonly onReset: () => void;
   readonly children: ReactNode;
 }
 
-export function SaveSettingsForm({
-  change,
-  isValid,
-  onReset,
-  children,
-}: SaveSettingsFormProps): ReactNode {
+export function SaveSettingsForm(props: SaveSettingsFormProps): ReactNode {
+  const { items, change, related, labelOf, isValid, onReset, children } = props;
   const t = useText();
   const common = useCommonText();
   const changeCount = Object.keys(change).length;
   useUnsavedChanges(changeCount > 0);
+  const shown = useShown(items, changeCount > 0);
   const save = useAction(
     async () => {
-      await send("PUT /configurations", { body: change });
+      await saveConfiguration({ shown, change, related, labelOf });
       // The edits stay until the saved values have been read back.
       await queryClient.invalidateQueries({ queryKey: [keyOf("GET /configurations")] });
       onReset();

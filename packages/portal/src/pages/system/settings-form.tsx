@@ -79,7 +79,15 @@ export function SettingsForm({ items }: { items: ApiConfiguration }): ReactNode 
     />
   );
   return (
-    <SaveSettingsForm change={change} isValid={isValid} onReset={() => setEdits({})}>
+    <SaveSettingsForm
+      items={items}
+      labelOf={(name) =>
+        t(name === "banner_message" ? "banner" : (name as Parameters<typeof described>[0]))
+      }
+      change={change}
+      isValid={isValid}
+      onReset={() => setEdits({})}
+    >
       <SimpleGrid cols={{ base: 1, md: 2 }}>
         <Section title={t("authentication")}>
           <Stack>

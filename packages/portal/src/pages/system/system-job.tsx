@@ -6,7 +6,10 @@ import type { UseQueryResult } from "@tanstack/react-query";
 import { History } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { send } from "../../api/client.ts";
+import { useEdit } from "../../api/edits.ts";
+import { merge } from "../../api/merge.ts";
 import { type Page, useJson, useJsonOrNull, usePage } from "../../api/queries.ts";
+import { ifUnchanged } from "../../api/records.ts";
 import { type Column, DataTable } from "../../components/data-table.tsx";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { useListState } from "../../components/list-state.ts";
@@ -124,13 +127,26 @@ export function ScheduleDialog(props: ScheduleDialogProps): ReactNode {
   const common = useCommonText();
   const [schedule, setSchedule] = useState<Schedule>(scheduleOf(current?.schedule.cron));
   const isNone = schedule.type === "None";
+  const { shown, before, after } = useEdit(current, { schedule, parameters });
+  const bodyOf = (job: ApiJobExecution | null) => ({
+    schedule: scheduleOf(job?.schedule.cron),
+    parameters: parametersOf(job),
+  });
+  const seen = { shown: bodyOf(shown), part: bodyOf, isEdit: true };
+  const submit = () =>
+    ifUnchanged(`GET ${target}/schedule`, seen, (headers, stored, job) => {
+      // A new schedule has no stored values to keep.
+      const body =
+        shown && job ? merge({ before, after, shown: seen.shown, current: stored }) : after;
+      return send(`PUT ${target}/schedule`, { body, headers });
+    });
   return (
     <FormDialog
       title={t("editSchedule")}
       submitLabel={common("save")}
       success={common("saved")}
       validate={() => isNone || (isValidSchedule(schedule) && isValid)}
-      submit={() => send(`PUT ${target}/schedule`, { body: { schedule, parameters } })}
+      submit={submit}
       onClose={onClose}
     >
       <ScheduleInput value={schedule} onChange={setSchedule} />

@@ -6,7 +6,9 @@ import type { ApiTrashPeriod } from "@sampan/registry/schema";
 import type { UseQueryResult } from "@tanstack/react-query";
 import { type ReactNode, use, useState } from "react";
 import { send } from "../../api/client.ts";
+import { useShown } from "../../api/edits.ts";
 import { useAction, useJson } from "../../api/queries.ts";
+import { type Condition, ifUnchanged } from "../../api/records.ts";
 import { ProjectContext, useSession } from "../../api/session.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { Section } from "../../components/page.tsx";
@@ -20,7 +22,7 @@ const suggestedPeriod = "7d";
 export interface Bin extends ReturnType<typeof ownerOf> {
   readonly level: "project" | "system";
   readonly canChange: boolean;
-  savePeriod(period: string): Promise<unknown>;
+  savePeriod(period: string, shown: ApiTrashPeriod | undefined): Promise<unknown>;
 }
 
 /** Returns the project's bin on a project's pages, and the system's on other pages. */
@@ -32,7 +34,10 @@ export function useBin(): Bin {
       level: "system",
       ...ownerOf(undefined),
       canChange: isAdmin,
-      savePeriod: (period) => send("PUT /configurations", { body: { trash_retention: period } }),
+      savePeriod: (period, shown) =>
+        ifPeriodUnchanged(undefined, shown, (headers) =>
+          send("PUT /configurations", { body: { trash_retention: period }, headers }),
+        ),
     };
   }
   const { route, params } = ownerOf(scope.project.name);
@@ -41,9 +46,33 @@ export function useBin(): Bin {
     route,
     params,
     canChange: scope.can("project:update") && !scope.project.registry_id,
-    savePeriod: (period) =>
-      send("PUT /projects/:project", { params, body: { metadata: { trash_retention: period } } }),
+    savePeriod: (period, shown) =>
+      ifPeriodUnchanged(scope.project.name, shown, (headers) =>
+        send("PUT /projects/:project", {
+          params,
+          body: { metadata: { trash_retention: period } },
+          headers,
+        }),
+      ),
   };
+}
+
+/** The period is a setting of the project or of the system, whose ETag is the condition. */
+function ifPeriodUnchanged(
+  project: string | undefined,
+  shown: ApiTrashPeriod | undefined,
+  write: (headers: Condition) => Promise<unknown>,
+): Promise<unknown> {
+  const { route, params } = ownerOf(project);
+  const part = async () => ({
+    retention: (await send(`GET ${route}/trash/period`, { params })).retention,
+  });
+  const seen = { params, shown: { retention: shown?.retention ?? "" }, part };
+  return ifUnchanged(
+    project === undefined ? "GET /configurations" : "GET /projects/:project",
+    seen,
+    write,
+  );
 }
 
 export function usePeriod(): UseQueryResult<ApiTrashPeriod> {
@@ -85,7 +114,9 @@ export function TurnOnSuggestion(): ReactNode {
   const common = useCommonText();
   const bin = useBin();
   const period = usePeriod().data;
-  const turnOn = useAction(() => bin.savePeriod(suggestedPeriod), { success: common("saved") });
+  const turnOn = useAction(() => bin.savePeriod(suggestedPeriod, period), {
+    success: common("saved"),
+  });
   if (period?.retention_seconds !== 0) return null;
   if (period.retention_source === "proxy_cache")
     return (
@@ -144,6 +175,7 @@ function PeriodDialog({
   const t = useText();
   const common = useCommonText();
   const { level, savePeriod } = useBin();
+  const shown = useShown(period);
   const isOn = period.retention_seconds > 0;
   const [choice, setChoice] = useState(
     period.retention_source !== level ? "default" : isOn ? "own" : "off",
@@ -158,7 +190,7 @@ function PeriodDialog({
       success={common("saved")}
       isDestructive={isOn && choice === "off"}
       validate={() => !isMissing}
-      submit={() => savePeriod(choice === "own" ? own : choice)}
+      submit={() => savePeriod(choice === "own" ? own : choice, shown)}
       onClose={onClose}
     >
       <Radio.Group label={t("bin")} value={choice} onChange={setChoice}>

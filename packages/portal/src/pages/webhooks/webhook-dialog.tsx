@@ -6,6 +6,8 @@ import { type ApiWebhookPolicy, webhookTargetsMax } from "@sampan/registry/schem
 import { Plus } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { send } from "../../api/client.ts";
+import { useEdit } from "../../api/edits.ts";
+import { saveRecord } from "../../api/records.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { useText } from "./messages.ts";
@@ -47,8 +49,8 @@ export function WebhookDialog({ webhook, onClose }: WebhookDialogProps): ReactNo
     ...form.values,
     name: form.values.name.trim(),
     targets: targets.map(apiTarget),
-    enabled: webhook.enabled ?? true,
   };
+  const edit = useEdit(webhook, body);
   return (
     <FormDialog
       title={t(isNew ? "addWebhook" : "editWebhook")}
@@ -58,10 +60,10 @@ export function WebhookDialog({ webhook, onClose }: WebhookDialogProps): ReactNo
       validate={validate}
       submit={() =>
         webhook.id === undefined
-          ? send(`POST ${route}/webhook/policies`, { params, body })
-          : send(`PUT ${route}/webhook/policies/:policy`, {
+          ? send(`POST ${route}/webhook/policies`, { params, body: { ...body, enabled: true } })
+          : saveRecord(`PUT ${route}/webhook/policies/:policy`, {
               params: { ...params, policy: webhook.id },
-              body,
+              ...edit,
             })
       }
       onClose={onClose}

@@ -8,7 +8,7 @@ import {
   webhookEventTypes,
 } from "@sampan/registry/schema";
 import { type ReactNode, use } from "react";
-import { ProjectContext } from "../../api/session.ts";
+import { ProjectContext, useCan } from "../../api/session.ts";
 import { projectLink } from "../../links.ts";
 import { useText } from "./messages.ts";
 
@@ -21,7 +21,7 @@ export function useWebhookScope() {
     ...ownerOf(name),
     link: `${name === undefined ? "/admin" : projectLink(name)}/webhooks`,
     eventTypes: name === undefined ? systemWebhookEventTypes : webhookEventTypes,
-    can: (permission: `${string}:${string}`) => scope?.can(permission) ?? true,
+    can: useCan(),
   };
 }
 

@@ -5,8 +5,8 @@ import type { ApiWebhookPolicy } from "@sampan/registry/schema";
 import { Plus, Webhook } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { Link, Outlet } from "react-router";
-import { send } from "../../api/client.ts";
 import { useAction, usePage } from "../../api/queries.ts";
+import { deleteRecord, switchRecord } from "../../api/records.ts";
 import { type Column, DataTable } from "../../components/data-table.tsx";
 import { ConfirmDialog } from "../../components/dialogs.tsx";
 import { useListState } from "../../components/list-state.ts";
@@ -43,22 +43,30 @@ export function WebhooksPage(): ReactNode {
   const [deleting, setDeleting] = useState<ApiWebhookPolicy | null>(null);
   const toggle = useAction(
     (row: ApiWebhookPolicy) =>
-      send(`PUT ${route}/webhook/policies/:policy`, {
-        params: { ...params, policy: row.id },
-        body: { ...row, enabled: !row.enabled },
-      }),
+      switchRecord(
+        `PUT ${route}/webhook/policies/:policy`,
+        { params: { ...params, policy: row.id }, shown: row },
+        { isOn: !row.enabled, fields: { enabled: !row.enabled } },
+      ),
     { success: common("saved") },
   );
   const canUpdate = can("notification-policy:update");
+  const canDelete = can("notification-policy:delete");
   const columns: (Column<ApiWebhookPolicy> | false)[] = [
     {
       title: common("name"),
       sort: "name",
       cell: ({ id, name, targets }) => (
         <div className="wrap-anywhere">
-          <Anchor component={Link} to={String(id)} fw={600}>
-            {name}
-          </Anchor>
+          {can("notification-policy:read") ? (
+            <Anchor component={Link} to={String(id)} fw={600}>
+              {name}
+            </Anchor>
+          ) : (
+            <Text inherit fw={600}>
+              {name}
+            </Text>
+          )}
           <Text size="xs" c="dimmed">
             {targets.map(({ address }) => hostOf(address)).join(", ")}
           </Text>
@@ -83,16 +91,18 @@ export function WebhooksPage(): ReactNode {
         />
       ),
     },
-    canUpdate && {
+    (canUpdate || canDelete) && {
       title: common("actions"),
       align: "right",
       width: 80,
       cell: (row) => (
         <RowMenu name={row.name}>
-          <Menu.Item onClick={() => setEditing(row)}>{common("edit")}</Menu.Item>
-          <Menu.Item color="red" onClick={() => setDeleting(row)}>
-            {common("delete")}
-          </Menu.Item>
+          {canUpdate && <Menu.Item onClick={() => setEditing(row)}>{common("edit")}</Menu.Item>}
+          {canDelete && (
+            <Menu.Item color="red" onClick={() => setDeleting(row)}>
+              {common("delete")}
+            </Menu.Item>
+          )}
         </RowMenu>
       ),
     },
@@ -123,8 +133,9 @@ export function WebhooksPage(): ReactNode {
           title={t("deleteWebhook")}
           submitLabel={t("deleteWebhook")}
           submit={() =>
-            send(`DELETE ${route}/webhook/policies/:policy`, {
+            deleteRecord(`DELETE ${route}/webhook/policies/:policy`, {
               params: { ...params, policy: deleting.id },
+              shown: deleting,
             })
           }
           onClose={() => setDeleting(null)}

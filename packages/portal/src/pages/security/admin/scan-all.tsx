@@ -5,7 +5,9 @@ import type { ApiScanAllSchedule, ApiScanAllStats } from "@sampan/registry/schem
 import { Play, Square } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { send } from "../../../api/client.ts";
+import { useShown } from "../../../api/edits.ts";
 import { useAction, useJson, useJsonOrNull } from "../../../api/queries.ts";
+import { ifUnchanged } from "../../../api/records.ts";
 import { FormDialog } from "../../../components/dialogs.tsx";
 import { Section } from "../../../components/page.tsx";
 import {
@@ -141,13 +143,20 @@ function ScheduleDialog({
   const t = useAdminText();
   const common = useCommonText();
   const [schedule, setSchedule] = useState(scheduleOf(cron));
+  const shown = useShown({ cron });
   return (
     <FormDialog
       title={t("editSchedule")}
       submitLabel={common("save")}
       success={common("saved")}
       validate={() => isValidSchedule(schedule)}
-      submit={() => send("PUT /system/scanAll/schedule", { body: { schedule } })}
+      submit={() =>
+        ifUnchanged(
+          "GET /system/scanAll/schedule",
+          { shown, part: (job) => ({ cron: job?.schedule?.cron }), isEdit: true },
+          (headers) => send("PUT /system/scanAll/schedule", { body: { schedule }, headers }),
+        )
+      }
       onClose={onClose}
     >
       <ScheduleInput value={schedule} onChange={setSchedule} />

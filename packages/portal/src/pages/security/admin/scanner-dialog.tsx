@@ -5,6 +5,8 @@ import { isNotEmpty, useForm } from "@mantine/form";
 import type { ApiScanner, ApiScannerRequest } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
 import { send } from "../../../api/client.ts";
+import { useEdit } from "../../../api/edits.ts";
+import { saveRecord } from "../../../api/records.ts";
 import { FormDialog } from "../../../components/dialogs.tsx";
 import { useCommonText } from "../../../i18n/shared-messages.ts";
 import { useAdminText } from "../admin-messages.ts";
@@ -52,6 +54,7 @@ export function ScannerDialog({ scanner, onClose }: ScannerDialogProps): ReactNo
     "Bearer",
     { value: "APIKey", label: t("apiKey") },
   ];
+  const edit = useEdit(scanner, body);
   return (
     <FormDialog
       title={t(scanner ? "editScanner" : "addScanner")}
@@ -60,7 +63,7 @@ export function ScannerDialog({ scanner, onClose }: ScannerDialogProps): ReactNo
       validate={() => !form.validate().hasErrors}
       submit={() =>
         scanner
-          ? send("PUT /scanners/:scanner", { params: { scanner: scanner.uuid }, body })
+          ? saveRecord("PUT /scanners/:scanner", { params: { scanner: scanner.uuid }, ...edit })
           : send("POST /scanners", { body })
       }
       onClose={onClose}

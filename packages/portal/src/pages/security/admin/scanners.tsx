@@ -7,6 +7,7 @@ import { Plus } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { noSessionRenewal, send } from "../../../api/client.ts";
 import { useAction, usePage } from "../../../api/queries.ts";
+import { deleteRecord, ifUnchanged } from "../../../api/records.ts";
 import { type Column, DataTable } from "../../../components/data-table.tsx";
 import { ConfirmDialog } from "../../../components/dialogs.tsx";
 import { useListState } from "../../../components/list-state.ts";
@@ -28,8 +29,12 @@ export function ScannersPage(): ReactNode {
   const [editing, setEditing] = useState<ApiScanner | "new" | null>(null);
   const [deleting, setDeleting] = useState<ApiScanner | null>(null);
   const makeDefault = useAction(
-    (uuid: string) =>
-      send("PATCH /scanners/:scanner", { params: { scanner: uuid }, body: { is_default: true } }),
+    (shown: ApiScanner) => {
+      const params = { scanner: shown.uuid };
+      return ifUnchanged("GET /scanners/:scanner", { params, shown }, (headers) =>
+        send("PATCH /scanners/:scanner", { params, body: { is_default: true }, headers }),
+      );
+    },
     { success: common("saved") },
   );
   const columns: Column<ApiScanner>[] = [
@@ -63,7 +68,7 @@ export function ScannersPage(): ReactNode {
         !(isBuiltIn(row) && row.is_default) && (
           <RowMenu name={row.name}>
             {!row.is_default && !row.disabled && (
-              <Menu.Item onClick={() => makeDefault.mutate(row.uuid)}>{t("makeDefault")}</Menu.Item>
+              <Menu.Item onClick={() => makeDefault.mutate(row)}>{t("makeDefault")}</Menu.Item>
             )}
             {!isBuiltIn(row) && (
               <>
@@ -106,7 +111,12 @@ export function ScannersPage(): ReactNode {
         <ConfirmDialog
           title={t("deleteScanner")}
           submitLabel={common("delete")}
-          submit={() => send("DELETE /scanners/:scanner", { params: { scanner: deleting.uuid } })}
+          submit={() =>
+            deleteRecord("DELETE /scanners/:scanner", {
+              params: { scanner: deleting.uuid },
+              shown: deleting,
+            })
+          }
           onClose={() => setDeleting(null)}
         >
           {t("deleteScannerHint", { name: deleting.name })}

@@ -9,7 +9,6 @@ import {
   projectSetting,
 } from "@sampan/registry/schema";
 import { type ReactNode, useRef } from "react";
-import { send } from "../../../api/client.ts";
 import { useJson } from "../../../api/queries.ts";
 import { useProject, useSession } from "../../../api/session.ts";
 import { FormDialog } from "../../../components/dialogs.tsx";
@@ -20,7 +19,11 @@ import { useArtifactText } from "../artifact-messages.ts";
 import { usePolicyText } from "../policy-messages.ts";
 import { dayOf, endOfDay, entriesInForce, hasExpired } from "./allowlist-input.ts";
 import { useAllowlistText } from "./allowlist-messages.ts";
-import { changeProjectAllowlist, usesSystemAllowlist } from "./allowlist-requests.ts";
+import {
+  changeProjectAllowlist,
+  changeSystemAllowlist,
+  usesSystemAllowlist,
+} from "./allowlist-requests.ts";
 
 const defaultLifeS = 30 * 86_400;
 
@@ -70,7 +73,7 @@ export function AllowFindingDialog({
     const entry = { id, reason, expiresS: endOfDay(day) };
     const body = allowlistChangeOf([], [...(switches && copies ? inherited : []), entry]);
     return scope === "system"
-      ? send("PATCH /system/CVEAllowlist", { body })
+      ? changeSystemAllowlist(system.data, body)
       : changeProjectAllowlist(project, body);
   };
   return (

@@ -7,7 +7,7 @@ import {
   allowlistEntriesOf,
 } from "@sampan/registry/schema";
 import { type ReactNode, useState } from "react";
-import { send } from "../../../api/client.ts";
+import { useShown } from "../../../api/edits.ts";
 import { useJson } from "../../../api/queries.ts";
 import { useProject } from "../../../api/session.ts";
 import { type Column, LocalTable } from "../../../components/data-table.tsx";
@@ -19,12 +19,17 @@ import { usePolicyText } from "../policy-messages.ts";
 import { AllowlistDialog } from "./allowlist-dialog.tsx";
 import { hasExpired } from "./allowlist-input.ts";
 import { useAllowlistText } from "./allowlist-messages.ts";
-import { changeProjectAllowlist, usesSystemAllowlist } from "./allowlist-requests.ts";
+import {
+  changeProjectAllowlist,
+  changeSystemAllowlist,
+  usesSystemAllowlist,
+} from "./allowlist-requests.ts";
 
 export function SystemAllowlistPage(): ReactNode {
   const t = usePolicyText();
   const system = useJson("GET /system/CVEAllowlist");
   const [isEditing, setEditing] = useState(false);
+  const shown = useShown(system.data, isEditing);
   return (
     <Loaded query={system}>
       {(allowlist) => (
@@ -41,7 +46,7 @@ export function SystemAllowlistPage(): ReactNode {
           {isEditing && (
             <AllowlistDialog
               allowlist={allowlist}
-              save={async (body) => body && send("PATCH /system/CVEAllowlist", { body })}
+              save={async (body) => body && changeSystemAllowlist(shown, body)}
               onClose={() => setEditing(false)}
             />
           )}
@@ -55,6 +60,7 @@ export function ProjectAllowlist(): ReactNode {
   const t = usePolicyText();
   const { project, can } = useProject();
   const [isEditing, setEditing] = useState(false);
+  const shown = useShown(project, isEditing);
   const usesSystem = usesSystemAllowlist(project);
   const system = useJson("GET /system/CVEAllowlist", { enabled: usesSystem });
   const own = project.cve_allowlist ?? {};
@@ -79,7 +85,7 @@ export function ProjectAllowlist(): ReactNode {
         <AllowlistDialog
           allowlist={own}
           usesSystem={usesSystem}
-          save={(change) => changeProjectAllowlist(project, change)}
+          save={(change) => changeProjectAllowlist(shown, change)}
           onClose={() => setEditing(false)}
         />
       )}

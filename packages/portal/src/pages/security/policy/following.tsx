@@ -4,6 +4,7 @@ import { Alert, Button, Stack, Text } from "@mantine/core";
 import type { ReactNode } from "react";
 import { send } from "../../../api/client.ts";
 import { useAction, useJson } from "../../../api/queries.ts";
+import { ifUnchanged } from "../../../api/records.ts";
 import { useProject } from "../../../api/session.ts";
 import { useFormats } from "../../../components/values.tsx";
 import { usePolicyText } from "../policy-messages.ts";
@@ -15,7 +16,11 @@ export function Following(): ReactNode {
   const { project, can } = useProject();
   const params = { project: project.name };
   const { data } = useJson("GET /projects/:project/following", { params });
-  const follow = useAction(() => send("PUT /projects/:project/following", { params, body: {} }));
+  const follow = useAction(() =>
+    ifUnchanged("GET /projects/:project/following", { params, shown: data }, (headers) =>
+      send("PUT /projects/:project/following", { params, body: {}, headers }),
+    ),
+  );
   if (!data?.follows) return null;
   const sources = data.sources
     .map(({ project_name, through, confirmed_time: time }) => {

@@ -3,6 +3,7 @@
 
 import {
   Alert,
+  Box,
   Button,
   Group,
   NativeSelect,
@@ -25,16 +26,17 @@ import {
 } from "@sampan/registry/schema";
 import { TriangleAlert } from "lucide-react";
 import { type ReactNode, use, useState } from "react";
-import { send } from "../../../api/client.ts";
-import { keyOf, queryClient, useAction, usePage } from "../../../api/queries.ts";
+import { usePage } from "../../../api/queries.ts";
 import { ProjectContext } from "../../../api/session.ts";
 import { useUnsavedChanges } from "../../../components/leave-guard.tsx";
 import { NumberField } from "../../../components/number-field.tsx";
 import { Section } from "../../../components/page.tsx";
+import { ErrorAlert } from "../../../components/states.tsx";
 import { useCommonText } from "../../../i18n/shared-messages.ts";
 import { ExportButton } from "../findings/export-dialog.tsx";
 import { usePolicyText } from "../policy-messages.ts";
 import { useWithdrawnHint } from "../signing/withdrawn-hint.ts";
+import { useSavePolicy } from "./policy-requests.ts";
 import { ScannerChoice } from "./scanner-choice.tsx";
 
 type Flag = {
@@ -70,19 +72,7 @@ export function PolicyForm({ system }: PolicyFormProps): ReactNode {
     const { [name]: _previous, ...others } = changes;
     setChanges(value === stored(name) ? others : { ...others, [name]: value });
   };
-  const save = useAction(
-    async () => {
-      const { scanner, ...metadata } = { ...system?.policy.metadata, ...changes };
-      if (scanner !== undefined)
-        await send("PUT /projects/:project/scanner", { params, body: { uuid: scanner } });
-      if (Object.keys(metadata).length > 0)
-        await send(`PUT ${path}`, { params, body: { metadata } });
-      // Otherwise the switches would show their old values until the project has been read again.
-      await queryClient.invalidateQueries({ queryKey: [keyOf(`GET ${path}`, params)] });
-      setChanges({});
-    },
-    { success: common("saved") },
-  );
+  const save = useSavePolicy({ path, saved, changes, setChanges });
   const toggle = (name: Flag, description?: string): ReactNode => {
     const isRequired = isEnforced(project?.minimums, name);
     // A project can turn on a vulnerability policy of its own, to be stricter than the minimum.
@@ -126,7 +116,7 @@ export function PolicyForm({ system }: PolicyFormProps): ReactNode {
           <Stack>
             {toggle("auto_scan")}
             {toggle("auto_sbom_generation")}
-            {project && (
+            {project && can("scanner:read") && (
               <ScannerChoice value={changes.scanner} onChange={(uuid) => set("scanner", uuid)} />
             )}
           </Stack>
@@ -210,12 +200,23 @@ export function PolicyForm({ system }: PolicyFormProps): ReactNode {
           bottom="calc(var(--app-shell-footer-offset) + 16px)"
           style={{ zIndex: 10 }}
         >
+          {save.error && (
+            <Box mb="sm">
+              <ErrorAlert error={save.error} />
+            </Box>
+          )}
           <Group justify="space-between">
             <Text size="sm" fw={500} role="status">
               {t("unsaved")}
             </Text>
             <Group gap="xs">
-              <Button variant="default" onClick={() => setChanges({})}>
+              <Button
+                variant="default"
+                onClick={() => {
+                  setChanges({});
+                  save.reset();
+                }}
+              >
                 {t("discard")}
               </Button>
               <Button

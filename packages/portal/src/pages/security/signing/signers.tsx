@@ -7,6 +7,7 @@ import { Plus, Signature } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { send } from "../../../api/client.ts";
 import { usePage } from "../../../api/queries.ts";
+import { ifUnchanged } from "../../../api/records.ts";
 import { useProject } from "../../../api/session.ts";
 import { CopyButton } from "../../../components/code.tsx";
 import { type Column, DataTable } from "../../../components/data-table.tsx";
@@ -44,6 +45,22 @@ function Signers({ scope, project, canUpdate }: SignersProps): ReactNode {
   const signers = usePage(`GET ${route}/signers`, { params, query: list.query });
   const withdrawnHint = useWithdrawnHint(project, signers.data?.total === 0);
   const isSystem = scope === "system";
+  const removeSigner = (signer: ApiSigner): Promise<unknown> => {
+    // Removing the last signer has other effects, which the dialog describes.
+    const shown = { ...signer, signers: signers.data?.total };
+    const part = (all: readonly ApiSigner[]) => {
+      const found = all.find(({ name, scope }) => name === signer.name && scope === signer.scope);
+      return found && { ...found, signers: all.length };
+    };
+    const labelOf = (field: string) => (field === "signers" ? t("signers") : undefined);
+    const seen = { params, query: { page_size: -1 }, shown, part, labelOf };
+    return ifUnchanged(`GET ${route}/signers`, seen, (headers) =>
+      send(`DELETE ${route}/signers/:signer`, {
+        params: { ...params, signer: signer.name },
+        headers,
+      }),
+    );
+  };
   const columns: (Column<ApiSigner> | false)[] = [
     {
       title: common("name"),
@@ -65,13 +82,7 @@ function Signers({ scope, project, canUpdate }: SignersProps): ReactNode {
       align: "right",
       cell: (row) =>
         row.scope === scope && (
-          <RemoveButton
-            name={row.name}
-            title={t("removeSigner")}
-            remove={() =>
-              send(`DELETE ${route}/signers/:signer`, { params: { ...params, signer: row.name } })
-            }
-          >
+          <RemoveButton name={row.name} title={t("removeSigner")} remove={() => removeSigner(row)}>
             {t("removeSignerHint", { name: row.name })}
             {signers.data?.total === 1 && (
               <Text inherit mt="xs" fw={600}>
