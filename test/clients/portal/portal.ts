@@ -6,6 +6,7 @@ import { actionsFlow } from "./actions-flow.ts";
 import { blockFlow } from "./block-flow.ts";
 import { browseFlows } from "./browse-flows.ts";
 import { browserNeeds, launchBrowser } from "./browser.ts";
+import { conflictFlow, permissionFlow } from "./conflict-flows.ts";
 import { startDemo } from "./demo/demo.ts";
 import { factsFlow } from "./facts-flow.ts";
 import { inNewTab } from "./fixture.ts";
@@ -72,6 +73,9 @@ async function prepare({ folder, atEnd, isShortRun = false }: Bench): Promise<re
     actionsFlow,
     // It blocks an image, which earlier flows pull.
     runningFlow,
+    permissionFlow,
+    // It changes the system's settings and its login provider.
+    conflictFlow,
   ];
   const wanted = new RegExp(process.env["PORTAL_CHECKS"] ?? "");
   return [

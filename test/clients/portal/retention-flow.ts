@@ -34,6 +34,8 @@ export const retentionFlow: TabCheck = {
     const other = { ...before.rules?.[0], id: 2, template: "always", disabled: true };
     await site.api.send("PUT", path, { ...before, rules: [...(before.rules ?? []), other] });
     await settings.getByRole("radio", { name: "Tags" }).check();
+    await button(settings, "Save").click();
+    await settings.getByText("Your input is kept").waitFor();
     await submit(settings, "Save");
     const after = await site.api.read<ApiRetentionPolicy>(path);
     deepEqual([after.unit, after.rules?.length], ["tag", 2]);
