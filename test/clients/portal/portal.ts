@@ -6,7 +6,7 @@ import { actionsFlow } from "./actions-flow.ts";
 import { blockFlow } from "./block-flow.ts";
 import { browseFlows } from "./browse-flows.ts";
 import { browserNeeds, launchBrowser } from "./browser.ts";
-import { conflictFlow, permissionFlow } from "./conflict-flows.ts";
+import { conflictFlow, permissionFlow } from "./conflicts/flows.ts";
 import { startDemo } from "./demo/demo.ts";
 import { factsFlow } from "./facts-flow.ts";
 import { inNewTab } from "./fixture.ts";

@@ -42,7 +42,7 @@ interface At<E extends Endpoint> {
  */
 const reported = new Map<string, unknown>();
 
-/** Calls `write`, which must send the headers. Throws `RecordChangedError` if the user has not seen the record. */
+/** Calls `write`, which must send the headers. Throws `RecordChangedError` if the record has changed. */
 export async function ifUnchanged<E extends ReadEndpoint, Output, Part = ReplyOf<E>>(
   endpoint: E,
   seen: At<E> & Seen<ReplyOf<E>, Part>,

@@ -168,3 +168,21 @@ test("a request goes through HTTP_PROXY, unless it is for loopback", async (cont
   process.env = { HTTP_PROXY: "ftp://127.0.0.1:1" };
   match(await messageOf(remote.ask("GET /ping")), /^HTTP_PROXY is invalid/);
 });
+
+test("a change that is based on a record is sent only while the record is the same", async (context) => {
+  let current: Scripted = { status: 200, body: '{"name":"a"}', headers: { etag: '"1"' } };
+  const server = await startScriptedServer(context, () => current);
+  const request = { params: { label: 1 }, body: { name: "b" }, basedOn: { name: "a" } };
+  const save = () => createServerClient(server.url, ann).demand("PUT /labels/:label", request);
+  await save();
+  current = { status: 200, body: '{"name":"c"}', headers: { etag: '"2"' } };
+  match(await messageOf(save()), /^nothing was done, because the record was changed/);
+  // Harbor has no ETags.
+  current = { status: 200, body: '{"name":"c"}' };
+  await save();
+  const puts = server.asked.filter(({ method }) => method === "PUT");
+  deepEqual(
+    puts.map(({ headers }) => headers["if-match"]),
+    ['"1"', undefined],
+  );
+});

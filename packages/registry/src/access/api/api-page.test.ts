@@ -48,19 +48,20 @@ all permissions.
 
 ## Conditional requests
 
-The GET of an editable record returns an \`ETag\`. Send it in \`If-Match\` to change, delete or run the record only
-if it is still the same. Otherwise the response is 412 with \`X-Sampan-Error-Code: record-changed\`, and nothing
-happens. A request without the header is unconditional, as in Harbor. The portal and the CLI send it.
+The GET of an editable record returns an \`ETag\`. Send it in \`If-Match\` to change, delete or run the
+record only if it is still the same. Otherwise nothing happens, and the response is 412 with
+\`X-Sampan-Error-Code: record-changed\`. A request without the header is unconditional, as in Harbor.
 
 | Request | Takes the ETag of |
 |---|---|
 | a PUT, PATCH or DELETE of a record | the GET on the same path |
-| one of a user's flags, a project's allowlist, an immutability rule, a workload identity or a signer | the GET on the parent path; a list must be whole, so pass \`page_size=-1\` |
-| the start of a retention, replication or preheat execution | the GET of its policy |
-| the deletion of an artifact | the list of its tags |
+| a change of a user's flag or a project's allowlist | the user or the project |
+| a change of an immutability rule, a workload identity or a signer | the whole list (\`page_size=-1\`) |
+| the start of a retention, replication or preheat execution | its policy |
+| the deletion of an artifact | the whole list of its tags |
 
-An ETag leaves out status, such as a webhook's backlog or a quota's usage. The OpenAPI document marks each operation
-that takes the header. Any other change responds to it with 400.
+An ETag leaves out status, such as a webhook's backlog or a quota's usage. The OpenAPI document marks each
+operation that takes the header. Any other change responds to it with 400.
 
 ## Harbor operations`;
 

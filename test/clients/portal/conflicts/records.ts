@@ -1,13 +1,13 @@
-// Creates a record of every editable kind, for conflict-cases.ts.
+// Creates a record of every editable kind.
 
 import { generateKeyPairSync } from "node:crypto";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import type { ApiProject } from "@sampan/registry/schema";
-import type { Demo } from "./demo/demo.ts";
-import { buildDemoImage } from "./demo/images.ts";
-import { password } from "./demo/site.ts";
+import type { Demo } from "../demo/demo.ts";
+import { buildDemoImage } from "../demo/images.ts";
+import { password } from "../demo/site.ts";
 
 export const project = "contested";
 export const at = `/projects/${project}`;

@@ -3,13 +3,35 @@
 
 import { deepEqual, equal, ok } from "node:assert/strict";
 import type { Locator, Page } from "playwright-core";
-import { waitFor } from "../../harness/wait.ts";
-import { type ConflictCase, conflictCases } from "./conflict-cases.ts";
-import { createRecords, project } from "./conflict-records.ts";
-import { type DemoSite, password } from "./demo/site.ts";
-import { button, type TabCheck, tableRow } from "./fixture.ts";
+import { waitFor } from "../../../harness/wait.ts";
+import { type DemoSite, password } from "../demo/site.ts";
+import { button, type TabCheck, tableRow } from "../fixture.ts";
+import {
+  contentCases,
+  retentionCases,
+  ruleCases,
+  securityCases,
+  settingCases,
+  webhookCases,
+} from "./project-cases.ts";
+import { createRecords, project } from "./records.ts";
+import { type ConflictCase, stepsOn } from "./steps.ts";
+import { accountCases, remoteCases, systemCases } from "./system-cases.ts";
 
 const conflictText = "this has changed since the page showed it";
+
+/** Later cases build on earlier ones, and the last changes the login provider. */
+const groups = [
+  webhookCases,
+  accountCases,
+  ruleCases,
+  retentionCases,
+  remoteCases,
+  securityCases,
+  settingCases,
+  contentCases,
+  systemCases,
+];
 
 async function createUser(site: DemoSite, username: string): Promise<number> {
   const user = { username, password, realname: username, email: `${username}@example.com` };
@@ -26,7 +48,8 @@ export const conflictFlow: TabCheck = {
     await tab.signIn("second-admin", password);
     using records = await createRecords(demo);
     const { page } = tab;
-    for (const each of conflictCases(page, demo, { ...records, self: `/users/${id}` })) {
+    const steps = stepsOn(page, demo, { ...records, self: `/users/${id}` });
+    for (const each of groups.flatMap((casesOf) => casesOf(steps))) {
       await runCase(page, each, { site, settle: tab.settle }).catch((cause: unknown) => {
         throw new Error(`${each.name}: ${cause}`, { cause });
       });
