@@ -94,7 +94,11 @@ test("members are named by people and numbered by the API", async (context) => {
   await check("member list team-a", { out: /^alice +user +limited-guest$/m });
   const found = "GET /projects/team-a/members?entityname=alice&page_size=100";
   await check("member update team-a alice --role admin", {
-    asked: [found, 'PUT /projects/team-a/members/4 {"role_id":1}'],
+    asked: [
+      found,
+      "GET /projects/team-a/members/4",
+      'PUT /projects/team-a/members/4 {"role_id":1}',
+    ],
   });
   await check("member remove team-a alice", {
     asked: [found, "DELETE /projects/team-a/members/4"],
@@ -182,7 +186,9 @@ test("a robot belongs to its one project, or to the system", async (context) => 
     out: "n3w\n",
   });
   const disabled = JSON.stringify({ ...robot, disable: true });
-  await check("robot disable robot$team-a+ci", { asked: [...found, `PUT /robots/5 ${disabled}`] });
+  await check("robot disable robot$team-a+ci", {
+    asked: [...found, "GET /robots/5", `PUT /robots/5 ${disabled}`],
+  });
   await check("robot delete team-a+no --yes", { code: 1, err: /team-a\+no not found; see/ });
 });
 
@@ -294,7 +300,7 @@ test("a robot's rights and description are changed, and the rest stays", async (
   const check = await checker(context, { [found]: [robot], "PUT /robots/5": done });
   const asked = (after: readonly object[], description = "") => {
     const body = { ...robot, permissions: after, description };
-    return [found, `PUT /robots/5 ${JSON.stringify(body)}`];
+    return [found, "GET /robots/5", `PUT /robots/5 ${JSON.stringify(body)}`];
   };
   await check("robot update ci --description builds", { asked: asked(permissions, "builds") });
   await check("robot update ci --allow repository:pull,list", {
@@ -322,6 +328,7 @@ test("a robot is renewed from today on", async (context) => {
   const check = await checker(context, { [found]: [robot], "PUT /robots/5": done });
   const asked = (duration: number) => [
     found,
+    "GET /robots/5",
     `PUT /robots/5 ${JSON.stringify({ ...robot, duration })}`,
     found,
   ];

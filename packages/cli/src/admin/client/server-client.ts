@@ -1,6 +1,6 @@
 // The HTTP client of the admin verbs. server-errors.ts turns each failure into a one-line message.
 
-import { tryParseJson } from "@sampan/env/parse";
+import { isObject, tryParseJson } from "@sampan/env/parse";
 import type { HttpResponse } from "@sampan/oci/remote";
 import {
   type AnyParts,
@@ -50,7 +50,7 @@ export interface RequestOptions {
   /** The body for a route that takes none in Sampan, but requires one in Harbor. */
   readonly harborBody?: object;
   /** The record that the command has read and acts on. The request fails if it has changed since. */
-  readonly basedOn?: object | null | undefined;
+  readonly basedOn?: object | undefined;
   /** The GET route of that record, if it is not on the request's path. */
   readonly recordPath?: string;
 }
@@ -149,14 +149,20 @@ export function createServerClient(
     );
     return { ...response, ok: response.status >= 200 && response.status < 300 };
   };
+  /** The GET that returned each body, so that a change which is based on it need not read it again. */
+  const reads = new WeakMap<object, { readonly path: string; readonly answer: Answer<unknown> }>();
+  const conditionFor = async (path: string, basedOn: object) => {
+    const read = reads.get(basedOn);
+    return conditionOn(read?.path === path ? read.answer : await send("GET", path), basedOn);
+  };
   const ask = async <Body>(endpoint: Endpoint, parts: Parts = {}) => {
     const { method, path } = lineOf(endpoint, parts);
     const { basedOn, recordPath = path } = parts;
-    const condition =
-      basedOn === undefined ? {} : conditionOn(await send("GET", recordPath), basedOn);
-    const options = { ...parts, headers: { ...parts.headers, ...condition } };
+    const headers = { ...parts.headers, ...(basedOn && (await conditionFor(recordPath, basedOn))) };
+    const answer = await send(method, path, parts.body ?? parts.harborBody, { ...parts, headers });
+    if (method === "GET" && isObject(answer.body)) reads.set(answer.body, { path, answer });
     // The compiler has compared the route's handler with the type of its reply.
-    return (await send(method, path, parts.body ?? parts.harborBody, options)) as Answer<Body>;
+    return answer as Answer<Body>;
   };
   const streaming = createTransport(streamStallMs, tls);
   const download = async (endpoint: Endpoint, { body, signal, ...parts }: AnyParts & Abortable) => {
@@ -189,10 +195,7 @@ export function createServerClient(
  * Commands find most records in a list, which has no ETag for each, so the record is read again. Harbor
  * sends no ETag, and a caller that may not read the record gets none; the request is then unconditional.
  */
-function conditionOn(
-  current: Answer<unknown>,
-  basedOn: object | null,
-): Readonly<Record<string, string>> {
+function conditionOn(current: Answer<unknown>, basedOn: object): Readonly<Record<string, string>> {
   const etag = current.ok ? current.headers.get("etag") : null;
   if (!etag) return {};
   if (!hasSameContent(current.body, basedOn)) throw new CommandFailure(recordChanged);
