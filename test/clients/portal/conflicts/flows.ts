@@ -107,7 +107,7 @@ async function runCase(
   await (each.again ?? each.act)();
   await waitFor("the second attempt", isApplied);
   await alert.waitFor({ state: "detached" });
-  await page.locator("[data-loading]").waitFor({ state: "detached" });
+  await page.locator("[data-loading]").first().waitFor({ state: "detached" });
   await settle();
   await closeNotifications(page);
 }
