@@ -7,8 +7,11 @@ import type { RecordChangedError } from "../api/client.ts";
 
 export function ConflictAlert({ error }: { readonly error: RecordChangedError }): ReactNode {
   const alert = useRef<HTMLDivElement>(null);
-  // This brings the list into view, and keeps a second Enter from confirming it unread.
-  useEffect(() => alert.current?.focus(), []);
+  useEffect(() => {
+    // A second Enter must not confirm the list unread.
+    alert.current?.focus({ preventScroll: true });
+    alert.current?.scrollIntoView({ block: "nearest" });
+  }, []);
   return (
     <Alert
       ref={alert}
@@ -16,7 +19,8 @@ export function ConflictAlert({ error }: { readonly error: RecordChangedError })
       color="yellow"
       icon={<TriangleAlert size={18} />}
       className="wrap-anywhere"
-      style={{ outline: "none" }}
+      // The margin brings the buttons below into view too.
+      style={{ outline: "none", scrollMarginBottom: 72 }}
     >
       <Stack gap="xs">
         <Text size="sm" fw={600}>
