@@ -8,8 +8,8 @@ import { RecordChangedError } from "../api/client.ts";
 import { describeError } from "../api/queries.ts";
 import { useCommonText } from "../i18n/shared-messages.ts";
 import { useIsOverdue } from "./clock.ts";
-import { useFormats } from "./values.tsx";
 import { ConflictAlert } from "./conflict-alert.tsx";
+import { useFormats } from "./values.tsx";
 
 export interface EmptyStateProps {
   readonly icon: LucideIcon;
