@@ -29,8 +29,9 @@ export const originSettings = {
   offlineTagMaxAge: setting(maxAge, {
     default: "7d",
     description:
-      "How long to use a tag's last known digest while its registry is down. With `off`, only " +
-      "pulls by digest succeed. `offlineMaxAge` applies too.",
+      "How long to use a tag's last known digest while its registry is down. It counts from when " +
+      "the registry last confirmed the tag, and a shorter `offlineMaxAge` ends it sooner. With `off`, " +
+      "only pulls by digest succeed.",
   }),
   offlineLoginMaxAge: setting(maxAge, {
     default: "off",

@@ -457,8 +457,8 @@ export const settings = {
     default: "any",
     description:
       "Registries and file servers that nodes may read through the supernode. Each read uses the " +
-      "client's own credentials. Cloud metadata addresses are always blocked. With `any`, hosts " +
-      "on private addresses also need `privateSources`.",
+      "client's own credentials. Cloud metadata addresses are always blocked. With `any`, list " +
+      "the hosts that have private addresses in `privateSources`.",
   }),
   privateSources: setting(listOf(hostOrNetwork), {
     default: "auto",
@@ -511,8 +511,8 @@ export const settings = {
   controlToken: optional(sharedToken, {
     absent: "none",
     description:
-      "Second token, for only the registries and the supernodes. With it, a registry can send blocks " +
-      "to `supernodeUrls` and read the names of running images and containers.",
+      "Second token, for only the registries and the supernodes. With it, a registry can send its " +
+      "blocked images to `supernodeUrls`, and read the names of running images and containers.",
     flag: false,
   }),
   controlTokenFile: optional(file, {
