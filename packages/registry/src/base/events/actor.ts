@@ -11,7 +11,8 @@ export interface Actor {
 
 export interface JobEvent {
   readonly resource: "job" | "schedule";
-  readonly operation: "create" | "update" | "delete" | "stop" | "pause" | "resume";
+  readonly operation: "create" | "update" | "delete";
+  readonly verb?: "stop" | "pause" | "resume";
   /** The vendor type or queue name, such as GARBAGE_COLLECTION. */
   readonly name: string;
 }

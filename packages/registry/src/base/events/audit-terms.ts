@@ -50,7 +50,7 @@ export function auditTermsOf(event: OutboxEvent): AuditTerms {
     case "user.logged-out":
       return terms("user", "logout", event.user);
     case "managed":
-      return terms(event.resource, event.operation, managedName(event));
+      return terms(event.resource, event.verb ?? event.operation, managedName(event));
   }
 }
 

@@ -113,8 +113,19 @@ export type EventBody =
       readonly resource: ManagedResource;
       readonly operation: Exclude<
         AuditOperation,
-        "pull" | "scan" | "replicate" | "retention" | "login" | "logout" | "exceed"
+        | "pull"
+        | "scan"
+        | "replicate"
+        | "retention"
+        | "login"
+        | "logout"
+        | "exceed"
+        | "stop"
+        | "pause"
+        | "resume"
       >;
+      /** Names an update in the audit log. The journal knows stops and pauses as updates. */
+      readonly verb?: "stop" | "pause" | "resume";
       /** The resource's name; for a member, the user name. */
       readonly name: string;
       /** What changed, for the audit log. */

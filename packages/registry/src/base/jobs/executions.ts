@@ -238,7 +238,8 @@ export async function stopAll(
 ): Promise<void> {
   let stopped = 0;
   for (const task of tasks) stopped += (await stopTask(transaction, task, by.nowMs)) ? 1 : 0;
-  if (stopped > 0) emitJobEvent(transaction, by, { resource: "job", operation: "stop", name });
+  if (stopped > 0)
+    emitJobEvent(transaction, by, { resource: "job", operation: "update", verb: "stop", name });
 }
 
 /** Returns false if the task had already ended or was already stopping. */

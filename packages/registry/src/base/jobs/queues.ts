@@ -22,8 +22,8 @@ export function setPaused(
 ): Promise<Result<null, CommitFailure>> {
   return runTransaction<null, never>(store, async (transaction) => {
     if ((await isPaused(transaction, kind)) === paused) return ok(null);
-    const operation = paused ? "pause" : "resume";
-    emitJobEvent(transaction, by, { resource: "job", operation, name: kind });
+    const verb = paused ? "pause" : "resume";
+    emitJobEvent(transaction, by, { resource: "job", operation: "update", verb, name: kind });
     if (paused) pausedQueues.put(transaction, kind, true);
     else pausedQueues.delete(transaction, kind);
     return ok(null);

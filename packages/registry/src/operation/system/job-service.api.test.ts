@@ -2,9 +2,12 @@
 
 import assert from "node:assert/strict";
 import { type Api, check, codeOf } from "../../access/api/testing/api-world.ts";
+import { readEvents } from "../../base/events/log.ts";
 import { createSequencer } from "../../base/events/sequencer.ts";
 import { runLoops } from "../../base/meta/loop-runner.ts";
+import { withSnapshot } from "../../base/meta/snapshot.ts";
 import { pushImage, repository, testImage } from "../../base/meta/testing/meta-world.ts";
+import { ruleChangedBy } from "../../recovery/journal/events.store.ts";
 
 const gc = "/api/v2.0/system/gc";
 const purge = "/api/v2.0/system/purgeaudit";
@@ -202,4 +205,24 @@ check("who is no administrator may none of it", async ({ call, addUser }) => {
   const body = { schedule: { type: "Manual" } };
   assert.equal(codeOf(await call(`POST ${gc}/schedule`, { ...guest, body })), "403 FORBIDDEN");
   assert.equal((await call("GET /api/v2.0/schedules/all/paused", guest)).status, 200);
+});
+
+check("the journal counts a stop and a pause as changes that must not be lost", async (api) => {
+  const { call, env, store } = api;
+  await call(`PUT ${service}/queues/GARBAGE_COLLECTION`, { body: { action: "pause" } });
+  await call(`POST ${gc}/schedule`, { body: { schedule: { type: "Manual" }, parameters: {} } });
+  await call(`PUT ${service}/jobs/1`);
+  const stop = new AbortController();
+  const sequencer = createSequencer(env, { store }, { owner: "test" });
+  const sequencing = runLoops(env, [sequencer], stop.signal);
+  const readChanges = async () => {
+    const { events } = await withSnapshot(store, (at) => readEvents(at, { after: 0, limit: 100 }));
+    return events.flatMap((event) =>
+      event.type === "managed" && event.resource === "job" ? [ruleChangedBy(event)] : [],
+    );
+  };
+  while ((await readChanges()).length < 3) await call(`GET ${service}/queues`);
+  stop.abort();
+  await sequencing;
+  assert.deepEqual(await readChanges(), ["job", null, "job"]);
 });

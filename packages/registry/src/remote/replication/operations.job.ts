@@ -196,7 +196,12 @@ function stop(store: Store, id: number, { actor, nowMs }: Actor): Outcome<null> 
     if (hasEnded(execution.status) || execution.isStopping) return ok(null);
     putExecution(transaction, { ...execution, isStopping: true });
     signalWork(transaction, policy.id);
-    const event = { resource: "replication", operation: "stop", name: policy.name } as const;
+    const event = {
+      resource: "replication",
+      operation: "update",
+      verb: "stop",
+      name: policy.name,
+    } as const;
     const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
     outbox.add({ type: "managed", ...event, details: `execution ${id}`, project: null });
     return ok(null);

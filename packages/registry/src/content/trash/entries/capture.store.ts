@@ -255,6 +255,15 @@ export async function keepRepository(
     hasRows(transaction, entriesByPath.range({ projectId: bin.projectId, path: bin.path })),
   ]);
   if (!hasManifests && !hasEntries) return;
-  const values = { text: description?.text ?? "", pullCount: pulls ?? 0, imported };
-  deletedDescriptions.put(transaction, bin, { ...values, ...times });
+  // A push may have created the repository again after an earlier deletion, whose entries still wait.
+  const kept = hasEntries ? await deletedDescriptions.readable.get(transaction, bin) : null;
+  // A later import has added the pulls of its source again.
+  const keptPulls = (kept?.pullCount ?? 0) - ((imported && kept?.imported?.pullCount) ?? 0);
+  deletedDescriptions.put(transaction, bin, {
+    text: description?.text || (kept?.text ?? ""),
+    pullCount: (pulls ?? 0) + Math.max(keptPulls, 0),
+    imported: imported ?? kept?.imported ?? null,
+    createdMs: Math.min(times.createdMs, kept?.createdMs ?? Infinity),
+    deletedMs: times.deletedMs,
+  });
 }

@@ -345,6 +345,20 @@ for (const isEmptied of [false, true]) {
   );
 }
 
+checkApi("a repository keeps its description and pulls through two deletions", async (world) => {
+  const { store, must } = world;
+  const path = "/projects/library/repositories/app";
+  const pulls = [{ repository: app, count: 7, pulledMs: new Map(), tags: new Map() }];
+  for (const tag of ["v1", "v2"]) {
+    await pushImage(store, app, testImage(tag), [tag]);
+    value(await addPulls(store, pulls));
+    if (tag === "v1") await must(`PUT ${path}`, { description: "Shop" });
+    await must(`DELETE ${path}`);
+  }
+  await must("POST /projects/library/trash/restore", { repository: app, reference: "v1" });
+  assert.partialDeepStrictEqual(await must(`GET ${path}`), { description: "Shop", pull_count: 14 });
+});
+
 checkApi(
   "a project goes back to a time, and forward again",
   async ({ env, store, addUser, ask, must, undo, mark }) => {
