@@ -507,6 +507,13 @@ paths:
     put:
       description: Requires system permission `configuration:update`.
       operationId: updateConfigurations
+      parameters:
+        - description: The ETag of getConfigurations. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       requestBody:
         content:
           application/json:
@@ -1522,6 +1529,12 @@ paths:
           required: true
           schema:
             type: integer
+        - description: The ETag of GetLabelByID. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       responses:
         2XX:
           description: Success.
@@ -1595,6 +1608,12 @@ paths:
           required: true
           schema:
             type: integer
+        - description: The ETag of GetLabelByID. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       requestBody:
         content:
           application/json:
@@ -2154,6 +2173,12 @@ paths:
           schema:
             maxLength: 255
             type: string
+        - description: The ETag of GetInstance. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       responses:
         2XX:
           description: Success.
@@ -2231,6 +2256,12 @@ paths:
           required: true
           schema:
             maxLength: 255
+            type: string
+        - description: The ETag of GetInstance. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
             type: string
       requestBody:
         content:
@@ -3398,6 +3429,12 @@ paths:
           required: false
           schema:
             type: boolean
+        - description: The ETag of getProject. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       responses:
         2XX:
           content:
@@ -3805,6 +3842,12 @@ paths:
           schema:
             maxLength: 255
             type: string
+        - description: The ETag of getProject. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       requestBody:
         content:
           application/json:
@@ -3934,6 +3977,12 @@ paths:
           required: true
           schema:
             maxLength: 255
+            type: string
+        - description: The ETag of getProject. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
             type: string
       requestBody:
         content:
@@ -4845,6 +4894,12 @@ paths:
           schema:
             maxLength: 255
             type: string
+        - description: The ETag of sampanGetProjectFollowing. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       responses:
         2XX:
           description: Success.
@@ -4918,6 +4973,12 @@ paths:
           required: true
           schema:
             maxLength: 255
+            type: string
+        - description: The ETag of sampanGetProjectFollowing. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
             type: string
       requestBody:
         content:
@@ -5190,6 +5251,12 @@ paths:
           required: true
           schema:
             type: integer
+        - description: The ETag of ListImmuRules. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       responses:
         2XX:
           description: Success.
@@ -5216,6 +5283,12 @@ paths:
           required: true
           schema:
             type: integer
+        - description: The ETag of ListImmuRules. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       requestBody:
         content:
           application/json:
@@ -5731,6 +5804,12 @@ paths:
           schema:
             minimum: 1
             type: integer
+        - description: The ETag of getProjectMember. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       responses:
         2XX:
           description: Success.
@@ -5820,6 +5899,12 @@ paths:
           schema:
             minimum: 1
             type: integer
+        - description: The ETag of getProjectMember. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       requestBody:
         content:
           application/json:
@@ -5924,6 +6009,12 @@ paths:
           schema:
             maxLength: 255
             type: string
+        - description: The ETag of getProjectMetadata. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       responses:
         2XX:
           description: Success.
@@ -5984,6 +6075,12 @@ paths:
           required: true
           schema:
             maxLength: 255
+            type: string
+        - description: The ETag of getProjectMetadata. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
             type: string
       requestBody:
         content:
@@ -6164,6 +6261,12 @@ paths:
           schema:
             maxLength: 255
             type: string
+        - description: The ETag of GetPolicy. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       responses:
         2XX:
           description: Success.
@@ -6262,6 +6365,12 @@ paths:
           schema:
             maxLength: 255
             type: string
+        - description: The ETag of GetPolicy. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       responses:
         2XX:
           description: Success.
@@ -6288,6 +6397,12 @@ paths:
           required: true
           schema:
             maxLength: 255
+            type: string
+        - description: The ETag of GetPolicy. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
             type: string
       requestBody:
         content:
@@ -6860,6 +6975,12 @@ paths:
           required: false
           schema:
             type: boolean
+        - description: The ETag of getRepository. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       responses:
         2XX:
           content:
@@ -6996,6 +7117,12 @@ paths:
           required: true
           schema:
             maxLength: 1024
+            type: string
+        - description: The ETag of getRepository. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
             type: string
       requestBody:
         content:
@@ -7629,6 +7756,12 @@ paths:
           required: false
           schema:
             type: boolean
+        - description: The ETag of listTags. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       responses:
         2XX:
           content:
@@ -10827,6 +10960,12 @@ paths:
           schema:
             maxLength: 255
             type: string
+        - description: The ETag of getScannerOfProject. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       requestBody:
         content:
           application/json:
@@ -11211,6 +11350,12 @@ paths:
         - in: path
           name: signer
           required: true
+          schema:
+            type: string
+        - description: The ETag of sampanListProjectSigners. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
           schema:
             type: string
       responses:
@@ -12693,6 +12838,12 @@ paths:
           required: true
           schema:
             type: integer
+        - description: The ETag of GetWebhookPolicyOfProject. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       responses:
         2XX:
           description: Success.
@@ -12810,6 +12961,12 @@ paths:
           required: true
           schema:
             type: integer
+        - description: The ETag of GetWebhookPolicyOfProject. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       requestBody:
         content:
           application/json:
@@ -13233,6 +13390,12 @@ paths:
           schema:
             maxLength: 255
             type: string
+        - description: The ETag of sampanGetProjectWithdrawnTrust. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       requestBody:
         content:
           application/json:
@@ -13448,6 +13611,12 @@ paths:
           required: true
           schema:
             type: integer
+        - description: The ETag of getQuota. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       requestBody:
         content:
           application/json:
@@ -13734,6 +13903,12 @@ paths:
           required: true
           schema:
             type: integer
+        - description: The ETag of getRegistry. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       responses:
         2XX:
           description: Success.
@@ -13823,6 +13998,12 @@ paths:
           required: true
           schema:
             type: integer
+        - description: The ETag of getRegistry. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       requestBody:
         content:
           application/json:
@@ -14225,6 +14406,13 @@ paths:
     post:
       description: Requires system permission `replication:create`.
       operationId: startReplication
+      parameters:
+        - description: The ETag of getReplicationPolicy. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       requestBody:
         content:
           application/json:
@@ -14885,6 +15073,12 @@ paths:
             maximum: 4294967295
             minimum: 0
             type: integer
+        - description: The ETag of getReplicationPolicy. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       responses:
         2XX:
           description: Success.
@@ -15124,6 +15318,12 @@ paths:
             maximum: 4294967295
             minimum: 0
             type: integer
+        - description: The ETag of getReplicationPolicy. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       requestBody:
         content:
           application/json:
@@ -16970,6 +17170,12 @@ paths:
           required: true
           schema:
             type: integer
+        - description: The ETag of getRetention. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       responses:
         2XX:
           description: Success.
@@ -17169,6 +17375,12 @@ paths:
           required: true
           schema:
             type: integer
+        - description: The ETag of getRetention. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       requestBody:
         content:
           application/json:
@@ -17452,6 +17664,12 @@ paths:
           required: true
           schema:
             type: integer
+        - description: The ETag of getRetention. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       requestBody:
         content:
           application/json:
@@ -17960,6 +18178,12 @@ paths:
           schema:
             minimum: 1
             type: integer
+        - description: The ETag of GetRobotByID. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       responses:
         2XX:
           description: Success.
@@ -18093,6 +18317,12 @@ paths:
           schema:
             minimum: 1
             type: integer
+        - description: The ETag of GetRobotByID. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       requestBody:
         content:
           application/json:
@@ -18136,6 +18366,12 @@ paths:
           schema:
             minimum: 1
             type: integer
+        - description: The ETag of GetRobotByID. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       requestBody:
         content:
           application/json:
@@ -18318,6 +18554,12 @@ paths:
           schema:
             maxLength: 64
             type: string
+        - description: The ETag of sampanListWorkloadRules. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       responses:
         2XX:
           description: Success.
@@ -18344,6 +18586,12 @@ paths:
           required: true
           schema:
             maxLength: 64
+            type: string
+        - description: The ETag of sampanListWorkloadRules. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
             type: string
       requestBody:
         content:
@@ -18579,6 +18827,12 @@ paths:
           schema:
             minimum: 1
             type: integer
+        - description: The ETag of sampanGetRole. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       responses:
         2XX:
           description: Success.
@@ -18648,6 +18902,12 @@ paths:
           schema:
             minimum: 1
             type: integer
+        - description: The ETag of sampanGetRole. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       requestBody:
         content:
           application/json:
@@ -19387,6 +19647,12 @@ paths:
           schema:
             maxLength: 64
             type: string
+        - description: The ETag of getScanner. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       responses:
         2XX:
           content:
@@ -19541,6 +19807,12 @@ paths:
           schema:
             maxLength: 64
             type: string
+        - description: The ETag of getScanner. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       requestBody:
         content:
           application/json:
@@ -19570,6 +19842,12 @@ paths:
           required: true
           schema:
             maxLength: 64
+            type: string
+        - description: The ETag of getScanner. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
             type: string
       requestBody:
         content:
@@ -20986,6 +21264,13 @@ paths:
     patch:
       description: Requires system permission `configuration:update`.
       operationId: sampanChangeSystemCVEAllowlist
+      parameters:
+        - description: The ETag of getSystemCVEAllowlist. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       requestBody:
         content:
           application/json:
@@ -21039,6 +21324,13 @@ paths:
     put:
       description: Requires system permission `configuration:update`.
       operationId: putSystemCVEAllowlist
+      parameters:
+        - description: The ETag of getSystemCVEAllowlist. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       requestBody:
         content:
           application/json:
@@ -22133,6 +22425,13 @@ paths:
     put:
       description: Requires system permission `garbage-collection:update`.
       operationId: updateGCSchedule
+      parameters:
+        - description: The ETag of getGCSchedule. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       requestBody:
         content:
           application/json:
@@ -25122,6 +25421,13 @@ paths:
     put:
       description: Requires system permission `configuration:update`.
       operationId: sampanUpdatePolicyDefaults
+      parameters:
+        - description: The ETag of sampanGetPolicyDefaults. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       requestBody:
         content:
           application/json:
@@ -25551,6 +25857,13 @@ paths:
     put:
       description: Requires system permission `configuration:update`.
       operationId: sampanUpdatePolicyMinimums
+      parameters:
+        - description: The ETag of sampanGetPolicyMinimums. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       requestBody:
         content:
           application/json:
@@ -25972,6 +26285,13 @@ paths:
     put:
       description: Requires system permission `purge-audit:update`.
       operationId: updatePurgeSchedule
+      parameters:
+        - description: The ETag of getPurgeSchedule. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       requestBody:
         content:
           application/json:
@@ -26229,6 +26549,13 @@ paths:
     put:
       description: Requires system permission `scan-all:update`.
       operationId: updateScanAllSchedule
+      parameters:
+        - description: The ETag of getScanAllSchedule. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       requestBody:
         content:
           application/json:
@@ -26494,6 +26821,12 @@ paths:
         - in: path
           name: signer
           required: true
+          schema:
+            type: string
+        - description: The ETag of sampanListSystemSigners. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
           schema:
             type: string
       responses:
@@ -27225,6 +27558,12 @@ paths:
           required: true
           schema:
             type: integer
+        - description: The ETag of sampanGetSystemWebhook. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       responses:
         2XX:
           description: Success.
@@ -27330,6 +27669,12 @@ paths:
           required: true
           schema:
             type: integer
+        - description: The ETag of sampanGetSystemWebhook. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       requestBody:
         content:
           application/json:
@@ -27623,6 +27968,13 @@ paths:
     put:
       description: Requires system permission `configuration:update`.
       operationId: sampanSetSystemWithdrawnTrust
+      parameters:
+        - description: The ETag of sampanGetSystemWithdrawnTrust. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       requestBody:
         content:
           application/json:
@@ -28274,6 +28626,12 @@ paths:
           schema:
             minimum: 1
             type: integer
+        - description: The ETag of getUserGroup. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       responses:
         2XX:
           description: Success.
@@ -28336,6 +28694,12 @@ paths:
           schema:
             minimum: 1
             type: integer
+        - description: The ETag of getUserGroup. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       requestBody:
         content:
           application/json:
@@ -28833,6 +29197,12 @@ paths:
           schema:
             minimum: 1
             type: integer
+        - description: The ETag of sampanListOwnAccessTokens. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       responses:
         2XX:
           description: Success.
@@ -28916,6 +29286,12 @@ paths:
           schema:
             minimum: 1
             type: integer
+        - description: The ETag of getUser. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       responses:
         2XX:
           description: Success.
@@ -29024,6 +29400,12 @@ paths:
           schema:
             minimum: 1
             type: integer
+        - description: The ETag of getUser. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       requestBody:
         content:
           application/json:
@@ -29068,6 +29450,12 @@ paths:
           schema:
             minimum: 1
             type: integer
+        - description: The ETag of getUser. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       requestBody:
         content:
           application/json:
@@ -29100,6 +29488,12 @@ paths:
           schema:
             minimum: 1
             type: integer
+        - description: The ETag of getUser. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       requestBody:
         content:
           application/json:
@@ -29133,6 +29527,12 @@ paths:
           schema:
             minimum: 1
             type: integer
+        - description: The ETag of getUser. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       requestBody:
         content:
           application/json:
@@ -29248,6 +29648,12 @@ paths:
           schema:
             minimum: 1
             type: integer
+        - description: The ETag of getUser. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       responses:
         2XX:
           description: Success.
@@ -29270,6 +29676,12 @@ paths:
           schema:
             minimum: 1
             type: integer
+        - description: The ETag of getUser. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       requestBody:
         content:
           application/json:
@@ -29383,6 +29795,12 @@ paths:
           schema:
             minimum: 1
             type: integer
+        - description: The ETag of sampanListAccessTokens. The request fails with 412 if it has changed.
+          in: header
+          name: If-Match
+          required: false
+          schema:
+            type: string
       responses:
         2XX:
           description: Success.
