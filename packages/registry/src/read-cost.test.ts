@@ -8,6 +8,7 @@ import type { AddressInfo } from "node:net";
 import { type TestContext, test } from "node:test";
 import { admin } from "./access/api/testing/api-world.ts";
 import { type MatrixWorld, withRegistry } from "./access/api/testing/matrix-world.ts";
+import { listSchedules, startExecution, withSnapshot } from "./base/index.ts";
 import type { StoreCounts } from "./base/meta/testing/counting-store.ts";
 import { pushImage, repository, testImage, value } from "./base/meta/testing/meta-world.ts";
 import { runOn } from "./content/running/testing/nodes.ts";
@@ -15,6 +16,7 @@ import { saveTrashSettings } from "./content/trash/period/period.store.ts";
 import type { Message } from "./delivery/webhooks/formats.core.ts";
 import { listPolicies } from "./delivery/webhooks/policies.store.ts";
 import { enqueue } from "./delivery/webhooks/queues.store.ts";
+import { openExecutions } from "./remote/replication/executions/executions.store.ts";
 
 const [few, many] = [4, 24];
 
@@ -151,15 +153,94 @@ check("the reserved names take no read for each project", async ({ call, growth 
   assert.deepEqual(readsOf(await growth(["/reserved-names"], add)), [0]);
 });
 
+async function addRegistry({ call }: Scene, t: TestContext): Promise<void> {
+  const server = createServer((_, response) => response.end("{}"));
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.after(() => server.close().closeAllConnections());
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  await call("POST", "/registries", { name: "other", type: "docker-registry", url });
+}
+
+/** Compares some pages of three items with the whole list. */
+async function assertPages(
+  { call }: Scene,
+  path: string,
+  whole: readonly unknown[],
+): Promise<void> {
+  assert.ok(whole.length >= many);
+  for (const page of [1, 2, 8, 9, 999_999_999_999]) {
+    const json = whole.slice(3 * (page - 1), 3 * page);
+    assert.deepEqual(await call("GET", `${path}&page=${page}`), { total: whole.length, json });
+  }
+}
+
+check("a page of schedules or of a policy's executions reads only those", async (scene, t) => {
+  const { call, growth, store } = scene;
+  await addRegistry(scene, t);
+  async function add(id: number): Promise<void> {
+    const trigger = { type: "scheduled", trigger_settings: { cron: "0 0 0 1 1 *" } };
+    const policy = { name: `policy-${id}`, enabled: true, dest_registry: { id: 1 }, trigger };
+    await call("POST", "/replication/policies", policy);
+    await call("POST", "/replication/executions", { policy_id: 1 });
+    await store.transact(async (transaction) => {
+      // Only 20 may be in progress.
+      openExecutions.delete(transaction, { policy: 1, execution: id });
+    });
+  }
+  const [schedules, executions] = [
+    "/schedules?page_size=3",
+    "/replication/executions?page_size=3&policy_id=1",
+  ];
+  assert.deepEqual(await growth([schedules, executions], add), [none, none]);
+  await assertPages(
+    scene,
+    executions,
+    (await call("GET", "/replication/executions?page_size=0")).json,
+  );
+  const { json: all } = await call("GET", "/schedules?page_size=0");
+  const stored = await withSnapshot(store, listSchedules);
+  assert.deepEqual(
+    all.map(({ id }: { id: number }) => id),
+    stored.map(({ id }) => id),
+  );
+  await assertPages(scene, schedules, all);
+  assert.equal((await call("GET", "/replication/executions?policy_id=999")).total, 0);
+});
+
+check("a page of jobs has the newest of them, as a filtered page has", async (scene) => {
+  const { call, store } = scene;
+  for (let at = 1; at <= many; at++) {
+    const vendor = { type: "TEST", id: at };
+    const tasks = [{ kind: "TEST", parameters: {} }];
+    value(
+      await startExecution(store, {
+        vendor,
+        trigger: "MANUAL",
+        attributes: {},
+        tasks,
+        actor: "admin",
+        nowMs: 0,
+      }),
+    );
+  }
+  const { json: whole } = await call("GET", "/jobservice/jobs?page_size=0&job_type=test");
+  await assertPages(scene, "/jobservice/jobs?page_size=3", whole);
+});
+
+check("members take no read for the roles that they do not have", async ({ call, growth }) => {
+  const members = "/projects/team/members";
+  await call("POST", members, { role_id: 2, member_user: { username: "admin" } });
+  const [{ id }] = (await call("GET", members)).json;
+  const permissions = ["repository:pull"];
+  const add = (at: number) => call("POST", "/roles", { name: `role-${at}`, permissions });
+  assert.deepEqual(await growth([members, `${members}/${id}`], add), [none, none]);
+});
+
 check(
   "a replication policy adds one read to the queues, and none to the executions",
   async (scene, t) => {
     const { call, growth } = scene;
-    const server = createServer((_, response) => response.end("{}"));
-    await once(server.listen(0, "127.0.0.1"), "listening");
-    t.after(() => server.close().closeAllConnections());
-    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-    await call("POST", "/registries", { name: "other", type: "docker-registry", url });
+    await addRegistry(scene, t);
     async function add(id: number): Promise<void> {
       const policy = { name: `policy-${id}`, enabled: true, dest_registry: { id: 1 } };
       await call("POST", "/replication/policies", { ...policy, trigger: { type: "manual" } });
@@ -175,3 +256,29 @@ check(
     assert.deepEqual(totals, [few, 1, 0]);
   },
 );
+
+check("concurrent reports of one running image repeat no transaction", async ({ call, count }) => {
+  const [first, second] = [testImage("first").digest, testImage("second").digest];
+  const nodes = Array.from({ length: many }, (_, at) => at);
+  function report(node: string, digest: string) {
+    const images = [{ digest, name: "app:1", count: 1, containers: [] }];
+    const reports = [{ node, name: node, since: null, state: "one", images }];
+    return call("POST", "/running/reports", { reports });
+  }
+  await report("earlier", testImage("earlier").digest);
+  const inTurn = await count(async () => {
+    for (const at of nodes) await report(`a-${at}`, first);
+  });
+  const together = await count(() => Promise.all(nodes.map((at) => report(`b-${at}`, second))));
+  assert.ok(inTurn.writes > many);
+  assert.equal(together.writes, inTurn.writes);
+  assert.equal((await call("GET", `/running/images/${second}`)).json.nodes, many);
+});
+
+check("a page of labels reads the names, and only the records of the page", async (scene) => {
+  const { call, growth } = scene;
+  const path = "/labels?scope=g&page_size=3";
+  const add = (at: number) => call("POST", "/labels", { name: `label-${many - at}`, scope: "g" });
+  assert.deepEqual(await growth([path], add), [{ reads: 0, keys: 1 }]);
+  await assertPages(scene, path, (await call("GET", "/labels?scope=g&page_size=0&sort=id")).json);
+});

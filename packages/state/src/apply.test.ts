@@ -39,3 +39,40 @@ test("a refusal ends the run, or with keepGoing only the changes that depend on 
     "delete immutability rule: skipped",
   ]);
 });
+
+/** Creates three projects with a label each, and returns the number of listings and the labels' projects. */
+async function createProjects(readStatus: number) {
+  const projects: { project_id: number; name: string }[] = [];
+  const seen = { listings: 0, labelled: [] as unknown[] };
+  const server: Api = {
+    url: api.url,
+    async send(method, path, sent) {
+      const { project_name: name = "", project_id: id } = (sent ?? {}) as Record<string, string>;
+      const answer = (status: number, body: unknown) => ({
+        status,
+        body,
+        text: "",
+        headers: new Headers(),
+      });
+      if (method === "POST" && path === "/projects")
+        projects.push({ project_id: 11 + projects.length, name });
+      if (method === "POST" && path === "/labels") seen.labelled.push(id);
+      const one = projects.find((each) => path === `/projects/${each.name}`);
+      if (one !== undefined) return answer(readStatus, readStatus === 200 ? one : null);
+      if (!path.startsWith("/projects?")) return answer(200, []);
+      seen.listings += 1;
+      return answer(200, [...projects]);
+    },
+  };
+  const wanted = ["a", "b", "c"].map((name) => ({ name, labels: [{ name: "tested" }] }));
+  await applyChanges(server, planChanges({}, { projects: wanted }, {}).changes);
+  return seen;
+}
+
+test("the projects are listed once, however many are created", async () => {
+  deepEqual(await createProjects(200), { listings: 1, labelled: [11, 12, 13] });
+});
+
+test("a new project that the caller cannot read is found in the list", async () => {
+  deepEqual((await createProjects(403)).labelled, [11, 12, 13]);
+});

@@ -1,7 +1,8 @@
 // The objects on a server, read on demand. It translates the document's names to the server's ids.
 
 import type { Endpoint, ReplyOf } from "@sampan/registry/api";
-import { type Api, type Parts, send } from "./api.ts";
+import type { ApiProject } from "@sampan/registry/schema";
+import { type Api, list, type Parts, send } from "./api.ts";
 import { type Note, subjectOf } from "./entries.ts";
 import { type Kind, Refusal, type Scope, type Stored } from "./kinds/kind.ts";
 import { project } from "./kinds/projects.ts";
@@ -41,6 +42,7 @@ export function createInventory(
       all,
       idOf: (other, key) => idOf(other, [key]),
       cached,
+      projects,
       note: (key, message) => notes.push({ subject: subjectOf(kind, [...owner, key]), message }),
       leaveOut(key, reason) {
         const subject = subjectOf(kind, [...owner, key]);
@@ -54,6 +56,11 @@ export function createInventory(
     return bodies.getOrInsertComputed(key, () => send(api, endpoint, ...parts)) as Promise<
       ReplyOf<E>
     >;
+  }
+
+  function projects(): Promise<ApiProject[]> {
+    const listed = bodies.getOrInsertComputed("projects", () => list(api, "GET /projects"));
+    return listed as Promise<ApiProject[]>;
   }
 
   async function all<T>(kind: Kind<T>): Promise<Stored<T>[]> {
@@ -76,10 +83,13 @@ export function createInventory(
 
   async function idOf(kind: Kind, keys: Keys): Promise<number | string> {
     const [owner, key] = [keys.slice(0, -1), keys.at(-1) ?? ""];
-    if (!(await byKey(kind, owner)).has(key)) {
+    const known = await byKey(kind, owner);
+    if (!known.has(key)) {
       // The object, or a setting that its name depends on, may be newer than what was read.
-      lists.delete(subjectOf(kind, owner));
       bodies.clear();
+      const added = await kind.readOne?.(await scopeOf(kind, owner), key);
+      if (added) known.set(key, added);
+      else lists.delete(subjectOf(kind, owner));
     }
     const stored = (await byKey(kind, owner)).get(key);
     if (stored === undefined) throw new Refusal(`${subjectOf(kind, keys)} does not exist`);
@@ -91,7 +101,7 @@ export function createInventory(
     (await byKey(kind, keys.slice(0, -1))).delete(keys.at(-1) ?? "");
   }
 
-  return { notes, objects, scopeOf, byKey, idOf, forget };
+  return { notes, objects, projects, scopeOf, byKey, idOf, forget };
 }
 
 export type Inventory = ReturnType<typeof createInventory>;

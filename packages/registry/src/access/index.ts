@@ -51,6 +51,7 @@ export {
   pagedReply,
   pageOf,
   pageQuery,
+  windowOf,
 } from "./api/paging.ts";
 export { parseBoolean } from "./api/query.ts";
 export { ResponseLimits } from "./api/response-limits.ts";

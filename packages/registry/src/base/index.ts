@@ -189,6 +189,7 @@ export {
   listExecutions,
   listRecentTasks,
   listTasks,
+  pageRecentTasks,
   readNextNumbers,
   startExecution,
   stopAll,
@@ -239,6 +240,7 @@ export { listLeases, readLog } from "./jobs/runs.ts";
 export {
   checkCron,
   listSchedules,
+  pageSchedules,
   removeSchedule,
   setSchedule,
   writeSchedule,
@@ -297,6 +299,7 @@ export {
   waitingText,
 } from "./meta/hold.ts";
 export { HoldWatch } from "./meta/hold-watch.ts";
+export { idPage, type PageWindow } from "./meta/id-page.ts";
 export {
   findReservedId,
   idSequences,

@@ -2,6 +2,7 @@
 
 import type { Result } from "@sampan/env";
 import type { BodyOf, Endpoint, ReplyOf } from "@sampan/registry/api";
+import type { ApiProject } from "@sampan/registry/schema";
 import { type Api, callPath, isForbidden, lineOf, type Parts } from "../api.ts";
 import type { Document, Project, Settings } from "../document/document.ts";
 import type { Path } from "../document/field.ts";
@@ -52,6 +53,8 @@ export interface Scope {
   idOf(kind: Kind, key: string): Promise<number | string>;
   /** Sends a GET once for all kinds. */
   cached<E extends Endpoint>(endpoint: E, ...parts: Parts<E>): Promise<ReplyOf<E>>;
+  /** Lists the projects once for all readers. */
+  projects(): Promise<readonly ApiProject[]>;
   /** Reports what the document cannot express. */
   note(key: string, message: string): void;
   /** Reports an object that the document cannot express at all. */
@@ -153,6 +156,8 @@ export interface Kind<T = unknown> {
   warn?(before: T, after: T | undefined): string | null;
 
   read(scope: Scope): Promise<Stored<T>[]>;
+  /** Reads one new object, so that the list is not read again. After null, it is. */
+  readOne?(scope: Scope, key: string): Promise<Stored<T> | null>;
   /** Also replaces the object, if the kind has no `update`. */
   create(scope: Scope, value: T, key: string): Promise<unknown>;
   update?(scope: Scope, update: Update<T>): Promise<unknown>;

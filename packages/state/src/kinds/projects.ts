@@ -12,7 +12,15 @@ import { list, mapConcurrently, send, trySend } from "../api.ts";
 import type { Metadata, Project } from "../document/document.ts";
 import { bytesOf, sizeText } from "../document/scalars.ts";
 import { metadataFields } from "../document/settings.ts";
-import { allIfAllowed, byName, errorOf, type Kind, projectParams, type Scope } from "./kind.ts";
+import {
+  allIfAllowed,
+  byName,
+  errorOf,
+  type Kind,
+  projectParams,
+  type Scope,
+  type Stored,
+} from "./kind.ts";
 import { registry } from "./registries.ts";
 import { selectionProblem } from "./selection.ts";
 import { readSetting, warnOfTrashPeriod } from "./settings.ts";
@@ -45,6 +53,34 @@ async function registryNames(
     return [registry_id, body?.registry?.name] as const;
   });
   return new Map(names.filter(([, name]) => name !== undefined));
+}
+
+async function storedProjects(
+  scope: Scope,
+  projects: readonly ApiProject[],
+): Promise<Stored<Project>[]> {
+  const registries = await registryNames(scope, projects);
+  return projects.map(({ project_id: id, name, metadata, registry_id, ...rest }) => {
+    const { mirror, mirror_host, shared_name, virtual_members } = rest;
+    const proxy_cache = registry_id
+      ? (registries.get(registry_id) ?? `#${registry_id}`)
+      : undefined;
+    const routing = {
+      ...(mirror && { mirror, mirror_host }),
+      ...(shared_name && { shared_name }),
+      ...(virtual_members && { virtual_members }),
+    };
+    return {
+      id,
+      value: {
+        name,
+        public: /^(true|1)$/i.test(metadata?.public),
+        ...(metadata?.internal === "true" && { internal: true }),
+        proxy_cache,
+        ...routing,
+      },
+    };
+  });
 }
 
 export const project: Kind<Project> = {
@@ -92,30 +128,13 @@ export const project: Kind<Project> = {
       : "virtual_members must list other projects, each once";
   },
   keep: ({ name }, { hasImages }) => (hasImages(name) ? "it has images" : null),
-  async read(scope) {
-    const projects = await list(scope.api, "GET /projects");
-    const registries = await registryNames(scope, projects);
-    return projects.map(({ project_id: id, name, metadata, registry_id, ...rest }) => {
-      const { mirror, mirror_host, shared_name, virtual_members } = rest;
-      const proxy_cache = registry_id
-        ? (registries.get(registry_id) ?? `#${registry_id}`)
-        : undefined;
-      const routing = {
-        ...(mirror && { mirror, mirror_host }),
-        ...(shared_name && { shared_name }),
-        ...(virtual_members && { virtual_members }),
-      };
-      return {
-        id,
-        value: {
-          name,
-          public: /^(true|1)$/i.test(metadata?.public),
-          ...(metadata?.internal === "true" && { internal: true }),
-          proxy_cache,
-          ...routing,
-        },
-      };
+  read: async (scope) => storedProjects(scope, await scope.projects()),
+  async readOne(scope, name) {
+    const { status, body } = await trySend(scope.api, "GET /projects/:project", {
+      params: { project: name },
     });
+    if (status !== 200 || body?.name !== name) return null;
+    return (await storedProjects(scope, [body as ApiProject]))[0] ?? null;
   },
   async create({ api, idOf, isRestricted }, { name, proxy_cache, ...value }) {
     const registry_id =

@@ -7,7 +7,7 @@ import { err, ok } from "@sampan/env";
 import { failed } from "./failure.ts";
 import type { Condition, Filtered, SortFields, SortKey } from "./filter.ts";
 import { comparatorOf, matcherOf, parseFilter, parseSortKeys } from "./filter.ts";
-import type { PageQuery } from "./paging.ts";
+import { type PageQuery, windowOf } from "./paging.ts";
 import type { ApiReply } from "./route.ts";
 import { type Page, sortedPage } from "./sorted-page.ts";
 
@@ -83,7 +83,7 @@ export async function listed<Item>(
   const keys = parseSortKeys(query.sort, Object.keys(sorts));
   const sort = keys.map((key) => (key.descending ? "-" : "") + key.field).join(",") || order;
   const part = partOf(listing, conditions);
-  const page = { part, skip: (query.page - 1) * query.page_size, limit: query.page_size };
+  const page = { part, ...windowOf(query) };
 
   const isSearchOnly = conditions.length === 1 && conditions[0]?.type === "has" && part !== null;
   if (conditions.length === 0 || isSearchOnly) {

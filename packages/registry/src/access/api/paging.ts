@@ -37,9 +37,13 @@ export function normalizePaging(query: unknown): unknown {
 /** The most items of a list that are counted and sorted. A longer list is truncated. */
 export const listedMax = 100_000;
 
+export function windowOf({ page, page_size }: PageQuery): { skip: number; limit: number } {
+  return { skip: (page - 1) * page_size, limit: page_size };
+}
+
 export function pageOf<Item>(items: readonly Item[], query: PageQuery): readonly Item[] {
-  const start = (query.page - 1) * query.page_size;
-  return items.slice(start, start + query.page_size);
+  const { skip, limit } = windowOf(query);
+  return items.slice(skip, skip + limit);
 }
 
 /** `body` is the page of a list that is `total` long. */

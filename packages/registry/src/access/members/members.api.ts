@@ -30,7 +30,7 @@ import { projectIn, projectParams, read, reply, route } from "../api/route.ts";
 import { actorOf } from "../auth/auth.ts";
 import { findGroupsById, groupRecords } from "../groups/group-records.store.ts";
 import { resolveGroup } from "../groups/group-request.api.ts";
-import { type CustomRole, findCustomRole, listCustomRoles } from "../roles/role-records.store.ts";
+import { findCustomRole, findRoleName } from "../roles/role-records.store.ts";
 import { findUser, findUserById, findUserNames } from "../users/users.store.ts";
 import {
   type Assignment,
@@ -85,13 +85,18 @@ export const memberRoutes = [
     async handle(context, request) {
       const project = projectIn(request);
       const { query } = request;
-      const members = await read(context, (reader) => namedMembers(reader, project));
       const wanted = query.entityname ?? "";
-      const found = members.filter(
-        ({ entity_name: name, sampan_ldap_group_dn: dn }) =>
-          wanted === "" || name === wanted || (dn !== undefined && isSameDn(dn, wanted)),
-      );
-      return pagedReply(request.url, query, { total: found.length, body: pageOf(found, query) });
+      return read(context, async (reader) => {
+        const found = (await namedMembers(reader, project)).filter(
+          ({ name, dn }) => wanted === "" || name === wanted || (dn !== "" && isSameDn(dn, wanted)),
+        );
+        const body = await Promise.all(
+          pageOf(found, query).map(async (member) =>
+            apiMember(project, member, await findRoleName(reader, member.role)),
+          ),
+        );
+        return pagedReply(request.url, query, { total: found.length, body });
+      });
     },
   }),
   route({
@@ -116,12 +121,9 @@ export const memberRoutes = [
       const member = await read(context, (reader) =>
         findNamedMember(reader, { project: project.name, ...ref }),
       );
-      return member === null
-        ? unknownMember(project.name)
-        : reply(
-            200,
-            apiMember(project, { ...ref, ...member }, await read(context, listCustomRoles)),
-          );
+      if (member === null) return unknownMember(project.name);
+      const roleName = await read(context, (reader) => findRoleName(reader, member.role));
+      return reply(200, apiMember(project, { ...ref, ...member }, roleName));
     },
   }),
   route({
@@ -152,16 +154,18 @@ export const memberRoutes = [
   }),
 ];
 
-async function namedMembers(reader: Reader, project: Project): Promise<ApiMember[]> {
+async function namedMembers(
+  reader: Reader,
+  project: Project,
+): Promise<(MemberRef & NamedMember)[]> {
   const members = await listMembers(reader, project.name);
   const names = await findUserNames(
     reader,
     members.map(({ userId }) => userId),
   );
-  const custom = await listCustomRoles(reader);
   const users = members.flatMap((member) => {
     const name = names.get(member.userId);
-    return name === undefined ? [] : apiMember(project, { ...member, name, dn: "" }, custom);
+    return name === undefined ? [] : { ...member, name, dn: "" };
   });
   const byGroup = new Map(
     (await listGroupMembers(reader, project.name)).map((member) => [member.groupId, member]),
@@ -169,19 +173,15 @@ async function namedMembers(reader: Reader, project: Project): Promise<ApiMember
   const groups = (await findGroupsById(reader, [...byGroup.keys()], groupRecords.readable)).flatMap(
     ({ id, name, dn }) => {
       const member = byGroup.get(id);
-      return member === undefined ? [] : apiMember(project, { ...member, name, dn }, custom);
+      return member === undefined ? [] : { ...member, name, dn };
     },
   );
   return [...users, ...groups].sort((a, b) =>
-    a.entity_name === b.entity_name ? a.id - b.id : a.entity_name < b.entity_name ? -1 : 1,
+    a.name === b.name ? memberIdOf(a) - memberIdOf(b) : a.name < b.name ? -1 : 1,
   );
 }
 
-function apiMember(
-  project: Project,
-  member: MemberRef & NamedMember,
-  custom: readonly CustomRole[],
-): ApiMember {
+function apiMember(project: Project, member: MemberRef & NamedMember, roleName: string): ApiMember {
   const { name, dn, role, repositories } = member;
   return {
     id: memberIdOf(member),
@@ -190,7 +190,7 @@ function apiMember(
     entity_name: name,
     entity_type: "userId" in member ? "u" : "g",
     role_id: idOfRole(role),
-    role_name: custom.find(({ id }) => id === role)?.name ?? String(role),
+    role_name: roleName,
     ...(repositories && { repositories: [...repositories] }),
     ...(dn === "" ? {} : { sampan_ldap_group_dn: dn }),
   };

@@ -4,6 +4,7 @@
 import { assert, err, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { type Actor, emitJobEvent } from "../events/actor.ts";
+import type { PageWindow } from "../meta/id-page.ts";
 import { type Attempt, type CommitFailure, runTransaction } from "../meta/outcome.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 import { executionStatus, isFinal, noTasks } from "./jobs.core.ts";
@@ -197,6 +198,18 @@ export async function listTasks(reader: Reader, execution: Execution): Promise<T
 export async function listRecentTasks(reader: Reader, limit: number): Promise<Task[]> {
   const rows = await jobTasks.readable.scan(reader, jobTasks.range(), { limit, reverse: true });
   return rows.map(({ value }) => value);
+}
+
+/** Returns a page of the newest `recentMax` tasks. A damaged task is counted, but left out. */
+export async function pageRecentTasks(
+  reader: Reader,
+  recentMax: number,
+  { skip, limit }: Omit<PageWindow, "reverse">,
+): Promise<{ items: Task[]; total: number }> {
+  // A count would step over all older tasks too.
+  const ids = await jobTasks.scanIds(reader, jobTasks.range(), { limit: recentMax, reverse: true });
+  const found = await jobTasks.readable.getMany(reader, ids.slice(skip, skip + limit));
+  return { items: found.filter((task) => task !== null), total: ids.length };
 }
 
 /** Stops pending tasks, and signals running ones, in any process, to stop soon. */

@@ -3,8 +3,9 @@
 // the execution, so each run starts once, whichever process sees it first.
 
 import { assert, err, ok, type Result } from "@sampan/env";
-import type { Reader, Store, Transaction } from "@sampan/kv/txn";
+import type { Reader, Snapshot, Store, Transaction } from "@sampan/kv/txn";
 import { type Actor, emitJobEvent } from "../events/actor.ts";
+import { idPage, type PageWindow } from "../meta/id-page.ts";
 import { type CommitFailure, runTransaction } from "../meta/outcome.ts";
 import { parseCron } from "./cron.ts";
 import { addExecution, lineUpForJobNumbers, takeNumbers } from "./executions.ts";
@@ -135,6 +136,16 @@ const listedMax = 10_000;
 export async function listSchedules(reader: Reader): Promise<Schedule[]> {
   const rows = await jobSchedules.readable.scan(reader, jobSchedules.range(), { limit: listedMax });
   return rows.map(({ value }) => value);
+}
+
+/** Returns a page in the order of `listSchedules`. A damaged schedule is counted, but left out. */
+export async function pageSchedules(
+  snapshot: Snapshot,
+  window: PageWindow,
+): Promise<{ items: Schedule[]; total: number }> {
+  const { ids, total } = await idPage(snapshot, jobSchedules, jobSchedules.range(), window);
+  const found = await jobSchedules.readable.getMany(snapshot, ids);
+  return { items: found.filter((schedule) => schedule !== null), total };
 }
 
 const momentsTogetherMax = 64;

@@ -27,6 +27,7 @@ import {
   route,
   unauthorized,
   viaRoute,
+  windowOf,
 } from "../../access/index.ts";
 import {
   type Action,
@@ -48,6 +49,7 @@ import {
   findLabel,
   findLabelToDelete,
   listLabels,
+  pageLabels,
 } from "./labels.store.ts";
 
 const base = "/api/v2.0/labels";
@@ -177,6 +179,12 @@ async function list(
     // As in Harbor, a caller who may list all labels gets an empty list for an unknown project.
     const isEmpty = scope.error.status === 404;
     return isEmpty ? pagedReply(request.url, query, { total: 0, body: [] }) : scope.error;
+  }
+  if (!query.name && !query.q && !query.sort) {
+    const { items, total } = await read(context, (reader) =>
+      pageLabels(reader, scope.value, windowOf(query)),
+    );
+    return pagedReply(request.url, query, { total, body: items.map(apiLabel) });
   }
   const labels = await read(context, (reader) => listLabels(reader, scope.value));
   const found = labels.filter(

@@ -15,6 +15,7 @@ import {
   idSequences,
   isSequenceNumber,
   lineUpForNumber,
+  type PageWindow,
   projectRecords,
   readable,
   runTransaction,
@@ -70,12 +71,27 @@ export async function findLabels(
 
 /** Returns the readable labels of a project, or the global ones for null, sorted by name. */
 export async function listLabels(reader: Reader, project: LabelProject | null): Promise<Label[]> {
+  return readableLabels(reader, await listLabelIds(reader, project));
+}
+
+/** Returns a page of the same labels, sorted by ID. A damaged label is counted, but left out. */
+export async function pageLabels(
+  reader: Reader,
+  project: LabelProject | null,
+  { skip, limit }: Omit<PageWindow, "reverse">,
+): Promise<{ items: Label[]; total: number }> {
+  const ids = (await listLabelIds(reader, project)).sort((a, b) => a - b);
+  return { items: await readableLabels(reader, ids.slice(skip, skip + limit)), total: ids.length };
+}
+
+async function listLabelIds(reader: Reader, project: LabelProject | null): Promise<number[]> {
   const range = labelNames.range({ projectId: project?.id ?? 0 });
   const rows = await labelNames.readable.scan(reader, range, { limit: labelsListedMax });
-  const records = await labelRecords.readable.getMany(
-    reader,
-    rows.map(({ value }) => value.id),
-  );
+  return rows.map(({ value }) => value.id);
+}
+
+async function readableLabels(reader: Reader, ids: readonly number[]): Promise<Label[]> {
+  const records = await labelRecords.readable.getMany(reader, ids);
   return records.flatMap((record) => (record === null || record.condemned ? [] : labelIn(record)));
 }
 

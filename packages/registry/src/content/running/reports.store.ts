@@ -1,6 +1,7 @@
 // Applies the reports of a source to the inventory. Every kind of source goes through `applyReports`.
 
 import { ok, type Result } from "@sampan/env";
+import { Mutex } from "@sampan/env/async";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import {
   type Digest,
@@ -29,6 +30,9 @@ const nodesTogetherMax = 250;
 /** Further containers are only counted. */
 const containerNamesBytesMax = 1_280;
 
+/** Reports of all nodes write the same totals, so a process commits them one transaction at a time. */
+const queues = new WeakMap<Store, Mutex>();
+
 export interface Applied {
   /** The nodes whose reports do not follow the stored state. Their source must send the whole list. */
   readonly resend: string[];
@@ -52,11 +56,13 @@ export async function applyReports(
   nowMs: number,
 ): Promise<Result<Applied, CommitFailure>> {
   const all: Applied = { resend: [], tooLarge: [] };
+  const queue = queues.getOrInsertComputed(store, () => new Mutex());
   for (let done = 0; done < reports.length;) {
     const next = reports.slice(done, done + nodesTogetherMax);
-    const step = await runTransaction<Applied & { count: number }, never>(
-      store,
-      async (transaction) => ok(await applySome(transaction, source, next, nowMs)),
+    const step = await queue.run(() =>
+      runTransaction<Applied & { count: number }, never>(store, async (transaction) =>
+        ok(await applySome(transaction, source, next, nowMs)),
+      ),
     );
     if (!step.ok) return step;
     all.resend.push(...step.value.resend);

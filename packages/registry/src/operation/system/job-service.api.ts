@@ -17,6 +17,7 @@ import {
   reply,
   requestActor,
   route,
+  windowOf,
 } from "../../access/index.ts";
 import {
   type ApiJob,
@@ -35,7 +36,8 @@ import {
   type Lease,
   listLeases,
   listRecentTasks,
-  listSchedules,
+  pageRecentTasks,
+  pageSchedules,
   queueActionSchema,
   readLog,
   runsHereMax,
@@ -106,6 +108,12 @@ export const jobServiceRoutes = [
     access: mayList,
     schema: { query: jobsQuery, reply: arrayOf(jobSchema) },
     async handle(context, { query, url }) {
+      if (!query.job_type && !query.status) {
+        const { items, total } = await read(context, (reader) =>
+          pageRecentTasks(reader, recentJobsMax, windowOf(query)),
+        );
+        return pagedReply(url, query, { total, body: items.map(apiJob) });
+      }
       const recent = await read(context, (reader) => listRecentTasks(reader, recentJobsMax));
       const found = recent
         .filter(({ kind }) => !query.job_type || kind === query.job_type.toUpperCase())
@@ -179,8 +187,10 @@ export const jobServiceRoutes = [
     access: mayList,
     schema: { query: listQuery, reply: arrayOf(scheduleSchema) },
     async handle(context, { query, url }) {
-      const found = await read(context, listSchedules);
-      const body = pageOf(found, query).map(
+      const { items, total } = await read(context, (reader) =>
+        pageSchedules(reader, windowOf(query)),
+      );
+      const body = items.map(
         ({ id, vendor, cron, updateMs }): ApiSchedule => ({
           id,
           vendor_type: vendor.type === scheduleJob ? preheatJob : vendor.type,
@@ -189,7 +199,7 @@ export const jobServiceRoutes = [
           update_time: isoTime(updateMs),
         }),
       );
-      return pagedReply(url, query, { total: found.length, body });
+      return pagedReply(url, query, { total, body });
     },
   }),
   route({

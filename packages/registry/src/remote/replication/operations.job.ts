@@ -5,6 +5,7 @@ import type { Reader, Snapshot, Store } from "@sampan/kv/txn";
 import {
   type Actor,
   createOutbox,
+  isSequenceNumber,
   type JobKind,
   lineUpForNumber,
   readReasonToWait,
@@ -21,12 +22,18 @@ import {
   findExecution,
   listExecutions,
   listTasks,
+  pageExecutions,
   putExecution,
   readLogPieces,
   replicationExecutions,
 } from "./executions/executions.store.ts";
 import { dryRun } from "./policies/dry-run.ts";
-import { findPolicy, listPolicies, replicationJob } from "./policies/policies.store.ts";
+import {
+  findPolicy,
+  listPolicies,
+  replicationJob,
+  replicationPolicies,
+} from "./policies/policies.store.ts";
 import { createPolicy, deletePolicy, unknownPolicy, updatePolicy } from "./policies/policies.ts";
 import { readBacklog, readStatus } from "./policies/status.job.ts";
 import type { Outcome, Replication, ReplicationFailure } from "./replication.ts";
@@ -72,6 +79,14 @@ export function createReplication(env: Env, deps: OperationDeps): Replication {
         const ids = new Set(policies.map(({ id }) => id));
         const executions = all.filter((each) => ids.has(each.policyId)).sort((a, b) => b.id - a.id);
         return await Promise.all(executions.map((execution) => withDelay(reader, execution)));
+      }),
+    pageExecutions: (policyId, window) =>
+      read(async (reader) => {
+        const policy =
+          isSequenceNumber(policyId) && (await replicationPolicies.readable.get(reader, policyId));
+        if (!policy) return { items: [], total: 0 };
+        const { items, total } = await pageExecutions(reader, policyId, window);
+        return { items: await Promise.all(items.map((each) => withDelay(reader, each))), total };
       }),
     findExecution: (id) =>
       read(async (reader) => {

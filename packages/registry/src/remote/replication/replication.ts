@@ -95,6 +95,11 @@ export interface Replication {
   stop(executionId: number, by: Actor): Outcome<null>;
   /** Newest first; of all policies if `policyId` is null. */
   listExecutions(policyId: number | null): Promise<ReplicationExecution[]>;
+  /** Like `listExecutions` for one policy, but reads only the executions of the page. */
+  pageExecutions(
+    policyId: number,
+    window: { readonly skip: number; readonly limit: number },
+  ): Promise<{ items: ReplicationExecution[]; total: number }>;
   findExecution(id: number): Promise<ReplicationExecution | null>;
   /** In the order of their IDs. */
   listTasks(executionId: number): Promise<ReplicationTask[]>;

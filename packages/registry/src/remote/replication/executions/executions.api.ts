@@ -9,6 +9,7 @@ import {
   reply,
   requestActor,
   route,
+  windowOf,
 } from "../../../access/index.ts";
 import {
   arrayOf,
@@ -71,6 +72,11 @@ export const executionRoutes = [
     access: { system: "replication:list" },
     schema: { query: executionsQuery, reply: arrayOf(replicationExecutionSchema) },
     async handle(_context, { query, url }, replication: Replication) {
+      const isNewestFirst = !query.sort || query.sort === "-id";
+      if (query.policy_id !== undefined && isNewestFirst && !query.status && !query.trigger) {
+        const { items, total } = await replication.pageExecutions(query.policy_id, windowOf(query));
+        return pagedReply(url, query, { total, body: items.map(apiExecution) });
+      }
       const found = (await replication.listExecutions(query.policy_id ?? null))
         .filter(({ status }) => !query.status || status === query.status)
         .filter(({ trigger }) => !query.trigger || trigger === query.trigger)

@@ -1,16 +1,18 @@
 // Stores the executions of replication policies, with their tasks and logs. They are not jobs of the
 // shared queue, because their tasks are found while they run and may be very many.
 
-import type { Reader, Transaction } from "@sampan/kv/txn";
+import type { Reader, Snapshot, Transaction } from "@sampan/kv/txn";
 import {
   deletePage,
   empty,
   fields,
+  idPage,
   isSequenceNumber,
   json,
   listIds,
   listValues,
   nextNumber,
+  type PageWindow,
   plainText,
   type Repair,
   table,
@@ -112,6 +114,24 @@ export async function listExecutions(
   return (await replicationExecutions.readable.getMany(reader, ids)).flatMap(
     (found) => found ?? [],
   );
+}
+
+/** Returns a page of a policy's executions, newest first. A damaged one is counted, but left out. */
+export async function pageExecutions(
+  snapshot: Snapshot,
+  policyId: number,
+  window: PageWindow,
+): Promise<{ items: ReplicationExecution[]; total: number }> {
+  const range = policyExecutions.range({ policy: policyId });
+  const { ids, total } = await idPage(snapshot, policyExecutions, range, {
+    ...window,
+    reverse: true,
+  });
+  const found = await replicationExecutions.readable.getMany(
+    snapshot,
+    ids.map(({ execution }) => execution),
+  );
+  return { items: found.filter((execution) => execution !== null), total };
 }
 
 type Start = Pick<ReplicationExecution, "policyId" | "trigger" | "operator" | "startMs">;
