@@ -3,7 +3,6 @@
 
 import type { Result } from "@sampan/env";
 import { IoError, ok, withAnySignal } from "@sampan/env";
-import { Semaphore } from "@sampan/env/async";
 import type { Descriptor } from "../../model/index.ts";
 import { orWholeBlob } from "../deltas/receiving.ts";
 import { isDigestMismatch, isResumable } from "../distribution/push.ts";
@@ -68,15 +67,11 @@ async function copyUntilFailure(
   // Under a bandwidth limit, more transfers would only make each of them slower.
   const limits = limiter === undefined ? copying.target : { blobsAtOnce };
   // Only blobs that take a single request use the spare ones.
-  const large = new Semaphore(blobsAtOnce);
-  const transfer = (blob: Descriptor): ReturnType<typeof copyBlob> => {
-    const copy = () => copyBlob(copying, blob, either);
-    return isResumable(blob.size, chunkBytes) ? large.run(1, copy, { signal: either }) : copy();
-  };
-  const all = await forEachRequest(limits, queue, async (blob) => {
+  const isLong = ({ size }: Descriptor): boolean => isResumable(size, chunkBytes);
+  const transfer = async (blob: Descriptor): Promise<Result<unknown, RemoteFailure>> => {
     if (failed.signal.aborted) return ok(null);
     try {
-      const copied = await transfer(blob);
+      const copied = await copyBlob(copying, blob, either);
       if (!copied.ok) {
         failed.abort();
         return copied;
@@ -93,7 +88,8 @@ async function copyUntilFailure(
       failed.abort();
       throw error;
     }
-  });
+  };
+  const all = await forEachRequest(limits, queue, transfer, isLong);
   return all.ok ? ok(tally) : all;
 }
 
