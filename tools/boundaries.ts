@@ -103,7 +103,7 @@ const p2pFolders: readonly Area[] = [
     why: "a supernode reaches an agent only over a link",
   }),
   p2pFolder("dfget", {
-    values: ["files"],
+    values: ["files", "wire/inline-files.ts"],
     types: ["source"],
     why: "the downloader must work with any file source",
   }),

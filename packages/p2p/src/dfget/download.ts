@@ -15,6 +15,7 @@ import type {
   FileSource,
 } from "../files/file-source.ts";
 import { Waiter } from "../files/waits.ts";
+import { inlineFileBytesMax } from "../wire/inline-files.ts";
 import { computeDigest, type FileDigest } from "./digest.ts";
 import { accepted, isNetworkFailure, isTransient, withRetries } from "./failures.ts";
 import { HandOver } from "./hand-over.ts";
@@ -31,7 +32,7 @@ import {
 } from "./output.ts";
 import { PartialFile } from "./partial-file.ts";
 import { bytesIn } from "./ranges.ts";
-import { SmallFile, smallFileBytesMax } from "./small-file.ts";
+import { SmallFile } from "./small-file.ts";
 import { type AcquireLock, clearStaging, openStaging, type Staging } from "./staging.ts";
 import { recordProgress, type Transfer, transferRanges, transferWhole } from "./transfer.ts";
 import type { TreeWriter } from "./tree-writer.ts";
@@ -249,7 +250,7 @@ async function downloadVersion(job: Job, route: Route, found: DescribedFile): Pr
 }
 
 function isSmall(info: FileInfo): info is FileInfo & { readonly bytes: number } {
-  return info.bytes !== null && info.bytes <= smallFileBytesMax;
+  return info.bytes !== null && info.bytes <= inlineFileBytesMax;
 }
 
 async function saveSmall({ deps, staging }: Job, file: NewFile): Promise<void> {

@@ -3,9 +3,6 @@
 import { addSpan, type Span } from "./ranges.ts";
 import type { Unfinished } from "./transfer.ts";
 
-/** As much as a supernode sends without a swarm. */
-export const smallFileBytesMax = 256 * 1024;
-
 export class SmallFile implements Unfinished {
   done: readonly Span[] = [];
   readonly #content: Uint8Array;

@@ -15,6 +15,7 @@ import {
 } from "./fields.ts";
 import { parseSwarmId } from "./file-id.ts";
 import { type Forms, form, headerBytesMax, type RequestNumber, request, ticket } from "./forms.ts";
+import { inlineFileBytesMax } from "./inline-files.ts";
 
 export interface WireHeader {
   readonly name: string;
@@ -82,8 +83,6 @@ export type FileMessage =
 export const noLeaseStatus = 410;
 export const busyStatus = 429;
 
-/** A larger file always has a swarm. */
-export const inlineFileBytesMax = 256 * 1024;
 /** The limit on a version, in characters. */
 export const versionCharsMax = 2_048;
 /** The limit on the entries of each list. */

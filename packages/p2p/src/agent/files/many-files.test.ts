@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { computeDigest } from "@sampan/oci/model";
 import type { FileRequest } from "../../files/index.ts";
 import { memoryBytesMax } from "../../supernode/files/small-files.ts";
-import { inlineFileBytesMax } from "../../wire/file-messages.ts";
+import { inlineFileBytesMax } from "../../wire/inline-files.ts";
 import { MiB } from "../testing/parts.ts";
 import { play } from "../testing/virtual-cluster.ts";
 import type { SwarmFiles } from "./files.ts";
@@ -170,4 +170,25 @@ test("a cached file that differs in one byte does not stand in for another", () 
     await get(files, fileOf("old", { digest }));
     await clock.sleep(100);
     deepEqual(await get(files, fileOf("new", { digest })), large);
+  }));
+
+test("after a restart, each of many files of one size is found by its digest", () =>
+  play(async (cluster, clock) => {
+    // There are more of them than a candidate may have failures.
+    const shards = Array.from({ length: 70 }, () => randomBytes(inlineFileBytesMax + 1));
+    const getAll = async (files: SwarmFiles, revision: string): Promise<void> => {
+      for (const [index, shard] of shards.entries()) {
+        const file = fileOf(`${revision}/${index}`, { digest: computeDigest(shard) });
+        cluster.files.put(file.url, shard);
+        deepEqual(await get(files, file), shard);
+      }
+    };
+    cluster.supernode();
+    const first = cluster.agent("a");
+    await getAll(first.agent.files, "old");
+    await clock.sleep(100);
+    await first.stop();
+    const before = cluster.files.counts.bytes;
+    await getAll(cluster.agent("a", first.pieces).agent.files, "new");
+    ok(cluster.files.counts.bytes - before <= shards.length * 12 * 1024);
   }));

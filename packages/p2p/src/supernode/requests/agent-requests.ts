@@ -26,8 +26,8 @@ import { sourceFailure } from "../../source/refusals.ts";
 import { isLoopbackName } from "../../source/registry-location.ts";
 import type { FoundBlob, Refusal, Source } from "../../source/source.ts";
 import { refusalToWire } from "../../source/wire-refusals.ts";
-import { inlineFileBytesMax } from "../../wire/file-messages.ts";
 import { type FoundLayer, queuedNoticeMs } from "../../wire/image-messages.ts";
+import { inlineFileBytesMax } from "../../wire/inline-files.ts";
 import type { Link } from "../../wire/link.ts";
 import {
   type BlobRequest,
