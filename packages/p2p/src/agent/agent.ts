@@ -139,8 +139,6 @@ export interface AgentOptions {
   readonly registryDefault: string;
   /** Limits the supernodes' reads of this node's layers, in bytes per second. */
   readonly uploadRate?: number | null;
-  /** Limits the small files that come from supernodes outside swarms, in bytes per second. */
-  readonly downloadRate?: number | null;
   /** The registries that `source` reads from other hosts. */
   readonly upstreams?: readonly Upstream[];
 }
@@ -209,7 +207,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   const { probe } = manifests;
   const blocks = new BlockFollower(env, { ...deps, ...records, pieces: store, links });
   const access = createAccess(env, { ...routes, ...records, blocks, downloads, probe, store });
-  const fileAccess = createFileAccess(env, supernodes, options.downloadRate);
+  const fileAccess = createFileAccess(env, supernodes, exchange.downloadLimit);
   const deltaDeps = { ...records, access, downloads, exchange, pulls, store, supernodes };
   const deltas = loadCodec && new Deltas(env, { ...deltaDeps, loadCodec });
   const unblocked = blocks.guarding(manifests);

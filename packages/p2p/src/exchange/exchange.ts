@@ -2,6 +2,7 @@
 // messages into events for the mesh and performs its actions; transfer/ moves the bytes of pieces.
 // Its owner, the agent or the supernode, decides on authorization and peer discovery.
 
+import type { RateLimiter } from "@sampan/env/async";
 import type { Digest } from "@sampan/oci/model";
 import type { Mesh, PieceIndex, PieceRun, PieceSet } from "../core/index.ts";
 import type { Signer, Trust, Verifier } from "../identity/identity.ts";
@@ -42,6 +43,8 @@ export interface Exchange {
   isTracker?(link: Link, digest: Digest): boolean;
   /** The speed at which pieces arrive from all nodes together. Null if it is neither measured nor limited. */
   readonly downloadBytesPerMs?: number | null;
+  /** Enforces `downloadRate`. The owner charges it for what other nodes send outside swarms. */
+  readonly downloadLimit: RateLimiter;
   /** `LinkMeter.slowdown` of the same downloads. */
   readonly slowdown?: number;
   /** Returns the open links to agents. */

@@ -148,6 +148,10 @@ class MeshExchange implements Exchange {
     return this.#requests.bytesPerMs;
   }
 
+  get downloadLimit(): RateLimiter {
+    return this.#requests.limit;
+  }
+
   get slowdown(): number {
     return this.#requests.slowdown;
   }

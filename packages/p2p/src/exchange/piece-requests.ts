@@ -59,9 +59,9 @@ interface OpenRun {
 
 export class PieceRequests {
   readonly streams: InboundStreams;
+  readonly limit: RateLimiter;
   readonly #clock: Clock;
   readonly #deps: PieceRequestsDeps;
-  readonly #limit: RateLimiter;
   readonly #budget: MemoryBudget;
   readonly #arrivedBytes: Counter;
   readonly #open = new Set<OpenRun>();
@@ -77,7 +77,7 @@ export class PieceRequests {
     this.#clock = env.clock;
     this.#deps = deps;
     this.#link = new LinkMeter(env.clock);
-    this.#limit = new RateLimiter(env.clock, deps.rate);
+    this.limit = new RateLimiter(env.clock, deps.rate);
     this.#budget = memoryBudget(env);
     this.#arrivedBytes = env.metrics.counter("sampan_pieces_arrived_bytes_total", {
       help: "Piece bytes from other nodes, by connection: data_stream, or the slower control_link.",
@@ -190,7 +190,7 @@ export class PieceRequests {
   }
 
   #onReceived(run: OpenRun, received: ReceivedPiece): void {
-    this.#limit.spend(received.content.length);
+    this.limit.spend(received.content.length);
     run.transfer?.add(received.content.length);
     run.arrived.push(received);
     this.#settle(run, received.piece);
@@ -268,7 +268,7 @@ export class PieceRequests {
   #admit(): void {
     const bytesMax = Math.min(arrivingBytesMax, this.#budget.bytes / 2);
     while (this.#waiting.length > 0 && this.#bytes < bytesMax) {
-      const debtMs = this.#limit.debtMs();
+      const debtMs = this.limit.debtMs();
       if (debtMs > 0) {
         this.#timer ??= this.#clock.timer(debtMs, () => {
           this.#timer = null;

@@ -180,7 +180,6 @@ export async function openAgent(
       supernodes: parts.supernodes,
       registryDefault: config.defaultRegistry,
       uploadRate: config.uploadLimit,
-      downloadRate: config.downloadLimit,
       upstreams: config.upstreams,
     },
   );

@@ -2,7 +2,7 @@
 // such a grant, because only a supernode can compute a file's ID.
 
 import { type Env, err, ok, type Result } from "@sampan/env";
-import { RateLimiter, SingleFlight } from "@sampan/env/async";
+import { type RateLimiter, SingleFlight } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
 import { createFileCaller, type FileCaller } from "../../files/file-caller.ts";
 import { filterUrl, requestKey } from "../../files/file-identity.ts";
@@ -40,13 +40,12 @@ interface Question {
   readonly wantsContent?: true;
 }
 
-/** `downloadRate` limits the content of small files, in bytes per second. */
+/** The content of small files counts towards `limiter`, which the swarms share. */
 export function createFileAccess(
   env: Env,
   supernodes: Pick<Supernodes, "findFile">,
-  downloadRate: number | null = null,
+  limiter: RateLimiter,
 ): FileAccess {
-  const limiter = new RateLimiter(env.clock, downloadRate);
   const flights = new SingleFlight<string, Answer>();
   const grants = new BoundedCache<string, FileGrant>({
     max: grantsMax,
