@@ -2,7 +2,7 @@
 
 import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
 import { once } from "node:events";
-import { mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
+import { mkdir, mkdtemp, readdir, readFile, rm, stat, symlink, writeFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
@@ -169,6 +169,45 @@ test("no name or link leads out of the output", async (t) => {
   push("latest", folder({ type: "link", path: "up", target: ".." }, entry("up/outside")));
   match(await dfget(""), /^1 .*unpacks no links/s);
   deepEqual(await tree(""), { "auth.json": "{}", "data/up/outside": "up/outside" });
+});
+
+test("a link that is already in the output is not followed", async (t) => {
+  const { dfget, directory, file, folder, push } = await setUp(t);
+  const [output, outside] = [join(directory, "data"), join(directory, "outside")];
+  for (const path of [output, outside]) await mkdir(path);
+  await symlink(outside, join(output, "link"));
+  const layers = [
+    file("link/sub/a"),
+    folder(entry("link/sub/a")),
+    folder({ type: "folder", path: "link/sub" }),
+  ];
+  for (const layer of layers) {
+    push("latest", layer);
+    match(await dfget("", "--overwrite"), /^1 .*link is a symbolic link/s);
+    deepEqual(await readdir(outside), []);
+  }
+  await symlink(outside, join(output, ".dfget-archives"));
+  push("latest", folder(entry("a")));
+  match(await dfget(""), /^1 .*\.dfget-archives is not your directory/s);
+  // The user chose the output itself.
+  match(await dfget("", "-O", "data/link"), /^0 /);
+  deepEqual(await readdir(outside), ["a"]);
+});
+
+test("layers may share a path only if they give it the same content", async (t) => {
+  const { dfget, file, folder, push, tree } = await setUp(t);
+  const other: TarEntry = { type: "file", path: "a", mode: 0o644, bytes: Buffer.from("other") };
+  const clash = /^1 .*two different files with this name/s;
+  push("latest", folder(other), file("a"));
+  match(await dfget("", "--overwrite"), clash);
+  deepEqual(await tree("data"), { a: "a" });
+  push("latest", folder(other), folder(entry("a")));
+  match(await dfget("", "--overwrite"), clash);
+
+  const shared = [entry("a"), entry("b")];
+  push("latest", folder(...shared, entry("c")), folder(...shared, entry("d")), file("a"));
+  match(await dfget("", "-O", "same"), /^0 /);
+  deepEqual(await tree("same"), { a: "a", b: "b", c: "c", d: "d" });
 });
 
 test("a saved login is used, and a refused or wrong artifact leaves nothing", async (t) => {

@@ -3,4 +3,4 @@
 export { createRegistryFiles } from "../files/registry-files.ts";
 export { type ArtifactFile, filesOfLayers } from "./artifact-files.ts";
 export { type ArtifactRequest, artifactFile, findArtifact } from "./list-artifact.ts";
-export { unpack } from "./unpack.ts";
+export { type Claims, unpack } from "./unpack.ts";

@@ -1,7 +1,13 @@
 // Finds the manifest that an `oci://` URL names, and the route on which its layers can be read.
 
 import { type Clock, errorMessage, IoError } from "@sampan/env";
-import { type Descriptor, type ImageIndex, parseManifest } from "@sampan/oci/model";
+import {
+  type Descriptor,
+  type ImageIndex,
+  parseDigest,
+  parseManifest,
+  verifyDigest,
+} from "@sampan/oci/model";
 import { choosePlatform, ownPlatform } from "@sampan/oci/remote";
 import { type ArtifactPart, formatArtifactUrl } from "../files/artifact-url.ts";
 import type { FileRequest } from "../files/file-source.ts";
@@ -62,10 +68,12 @@ export async function findArtifact(
       }
     });
     const { headers, version } = found.info;
-    const manifest = parseManifest(
-      found.content?.bytes ?? new Uint8Array(),
-      headers["content-type"] ?? null,
-    );
+    const bytes = found.content?.bytes ?? new Uint8Array();
+    const named = parseDigest(reference);
+    if (named.ok && !verifyDigest(named.value, bytes)) {
+      throw new IoError("digest", `digest mismatch: the manifest is not ${reference}`);
+    }
+    const manifest = parseManifest(bytes, headers["content-type"] ?? null);
     if (!manifest.ok) throw new IoError("protocol", `invalid manifest: ${manifest.error.message}`);
     if (manifest.value.type === "image") {
       return { digest: version ?? reference, layers: manifest.value.layers, route };

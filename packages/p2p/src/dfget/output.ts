@@ -14,7 +14,7 @@ import {
   unlinkSync,
   writeFileSync,
 } from "node:fs";
-import { type FileHandle, rename, stat } from "node:fs/promises";
+import { type FileHandle, mkdir, rename, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { errorCode, errorMessage, IoError } from "@sampan/env";
@@ -40,6 +40,37 @@ export async function checkOutput(output: string, overwrite: boolean): Promise<v
   if (!overwrite) {
     throw new IoError("exists", `${output} already exists; use --overwrite to replace it`);
   }
+}
+
+/**
+ * Throws IoError `output` if a symbolic link would lead `folder` out of `root`, which itself may be a link.
+ * `folder` is relative, has `/` separators, and need not exist.
+ */
+export function checkFolder(root: string, folder: string): void {
+  if (folder === ".") return;
+  let path = root;
+  for (const name of folder.split("/")) {
+    path = join(path, name);
+    let found: Stats | undefined;
+    try {
+      found = lstatSync(path, { throwIfNoEntry: false });
+    } catch (error) {
+      throw explainDiskError(error, path);
+    }
+    if (found?.isSymbolicLink()) {
+      throw new IoError(
+        "output",
+        `${path} is a symbolic link; remove it, or choose another output`,
+      );
+    }
+    if (!found?.isDirectory()) return;
+  }
+}
+
+/** Like `checkFolder`, and creates the directory with the usual permissions. */
+export async function makeFolder(root: string, folder: string): Promise<void> {
+  checkFolder(root, folder);
+  await mkdir(join(root, folder), { recursive: true });
 }
 
 /** Returns true if the path is a file with that content. */

@@ -44,7 +44,7 @@ test("what a killed download has left is removed, even if no file is missing", a
   const { folder, list, writer } = await setUp(t);
   await mkdir(join(folder, sharedStagingName));
   await writeFile(join(folder, sharedStagingName, "left.data"), "half");
-  await writer.tidy([join(folder, "a")]);
+  await writer.tidy(folder, ["a"]);
   await writer.close();
   deepEqual(await list(), []);
 });

@@ -8,7 +8,7 @@ import { lstat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { errorCode } from "@sampan/env";
 import { syncDirectory } from "@sampan/env/files";
-import { type NewFile, writeOutput } from "./output.ts";
+import { checkFolder, type NewFile, writeOutput } from "./output.ts";
 import { type AcquireLock, clearStaging, openStaging, type Staging } from "./staging.ts";
 
 export const sharedStagingName = ".dfget-files";
@@ -42,10 +42,17 @@ export class TreeWriter {
     }
   }
 
-  /** Removes what a killed download has left in the directories of these outputs. */
-  async tidy(outputs: readonly string[]): Promise<void> {
-    for (const directory of new Set(outputs.map(dirname))) {
-      if ((await lstat(join(directory, sharedStagingName)).catch(() => null)) === null) continue;
+  /** Removes what a killed download has left in the directories of these paths below `root`. */
+  async tidy(root: string, paths: readonly string[]): Promise<void> {
+    for (const parent of new Set(paths.map(dirname))) {
+      const directory = join(root, parent);
+      try {
+        checkFolder(root, parent);
+        await lstat(join(directory, sharedStagingName));
+      } catch {
+        // Either nothing is left, or the download of each file reports the error.
+        continue;
+      }
       const folder = this.#enter(directory);
       await folder.staging.catch(() => null);
       folder.writers--;

@@ -14,3 +14,8 @@ export function isSafeName(name: string): boolean {
 export function unsafeName(name: string): string {
   return `${JSON.stringify(name.slice(0, 200))} is not a safe file name`;
 }
+
+/** Returns one spelling for all paths of a file. By default, macOS and Windows ignore the case of names. */
+export function foldPath(path: string, platform: NodeJS.Platform = process.platform): string {
+  return platform === "darwin" || platform === "win32" ? path.normalize().toLowerCase() : path;
+}

@@ -1,15 +1,23 @@
 // `dfget oci://`: saves the files of an artifact. Other downloads do not load this.
 
-import { mkdir, rm, rmdir } from "node:fs/promises";
+import { rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { errorMessage, IoError } from "@sampan/env";
 import { digestAlgorithm } from "@sampan/oci/model";
 import type { Remote } from "@sampan/oci/remote";
-import type { Route } from "@sampan/p2p/dfget";
+import {
+  explainDiskError,
+  type FileDigest,
+  foldPath,
+  makeFolder,
+  openStaging,
+  type Route,
+} from "@sampan/p2p/dfget";
 import {
   type ArtifactFile,
   type ArtifactRequest,
   artifactFile,
+  type Claims,
   createRegistryFiles,
   filesOfLayers,
   findArtifact,
@@ -67,29 +75,42 @@ export async function saveArtifact(
 
   const description = route === deps.route ? given.description : "from the source";
   const run = { ...given, description, deps: { ...deps, route } };
-  const archives = join(options.output, archivesName);
-  const treeFileOf = ({ isArchive, layer, path }: ArtifactFile): TreeFile => {
-    const algorithm = digestAlgorithm(layer.digest);
-    const value = layer.digest.slice(algorithm.length + 1);
+  const claims: Claims = new Map(plain.map((file) => [foldPath(file.path), digestOf(file)]));
+  const treeFileOf = (listed: ArtifactFile): TreeFile => {
+    const { isArchive, layer, path } = listed;
     const file = artifactFile(artifact, "blobs", layer.digest);
-    const listed = { file, digest: { algorithm, value }, path };
-    if (!isArchive) return listed;
+    const digest = digestOf(listed);
+    if (!isArchive) return { file, digest, path };
     const name = `the archive ${JSON.stringify(path.slice(0, 200))}`;
-    const use = (archive: string) => saveEntries(run, { archive, name, directory, count });
-    return { ...listed, path: join(archivesName, value), use };
+    const use = (archive: string) => saveEntries(run, { archive, name, directory, claims, count });
+    return { file, digest, path: `${archivesName}/${digest.value}`, use };
   };
+  const { output } = options;
   // A model's server often runs as another user, and the directories of a download would be private.
-  const parents = plain.map(({ path }) => dirname(join(options.output, path)));
-  for (const parent of new Set([options.output, ...parents])) {
+  for (const parent of new Set([".", ...plain.map(({ path }) => dirname(path))])) {
     // The download of each file reports the error.
-    await mkdir(parent, { recursive: true }).catch(() => {});
+    await makeFolder(output, parent).catch(() => {});
   }
+  // An archive is opened again after it was verified, so nobody else may write to its directory.
+  const archives =
+    plain.length === files.length
+      ? null
+      : await openStaging(output, deps.acquireLock, join(output, archivesName)).catch(
+          (error: unknown) => {
+            throw explainDiskError(error, output);
+          },
+        );
   try {
     await saveTree(run, files.map(treeFileOf), directory);
   } finally {
     await deps.writer.close();
-    await rmdir(archives).catch(() => {});
+    await archives?.close();
   }
+}
+
+function digestOf({ layer }: ArtifactFile): FileDigest {
+  const algorithm = digestAlgorithm(layer.digest);
+  return { algorithm, value: layer.digest.slice(algorithm.length + 1) };
 }
 
 interface Archive {
@@ -97,16 +118,17 @@ interface Archive {
   readonly archive: string;
   readonly name: string;
   readonly directory: DirectoryOptions;
+  readonly claims: Claims;
   count(): void;
 }
 
 /** Deletes the archive, unless a signal interrupts the work. */
 async function saveEntries(
   { deps, observer, options, signal }: Run,
-  { archive, count, directory: { include = () => true }, name }: Archive,
+  { archive, claims, count, directory: { include = () => true }, name }: Archive,
 ): Promise<void> {
   const { output: directory, overwrite } = options;
-  const job = { archive, directory, overwrite, writer: deps.writer, include, count };
+  const job = { archive, directory, overwrite, writer: deps.writer, claims, include, count };
   try {
     for await (const { output, ...outcome } of unpack(job, signal)) {
       const origins = { resumedBytes: 0, isUnpacked: true };

@@ -2,7 +2,7 @@
 
 import { type Clock, IoError } from "@sampan/env";
 import type { Download } from "@sampan/p2p/dfget";
-import { accepted, Waiter } from "@sampan/p2p/dfget";
+import { accepted, foldPath, Waiter } from "@sampan/p2p/dfget";
 import type { HubRequest, S3Options } from "@sampan/p2p/files";
 import { type HubFile, listFiles, listHubFiles, type OriginSource } from "@sampan/p2p/files";
 
@@ -56,17 +56,16 @@ export async function listDownloads(
   throw new IoError("empty", `${cause}; check the URL`);
 }
 
-/** Throws if one file would replace another, as macOS and Windows by default ignore the case of names. */
+/** Throws if one file would replace another, because this system takes their names for the same. */
 export function checkDistinct(
   files: readonly Pick<HubFile, "path">[],
   platform: NodeJS.Platform,
 ): void {
-  if (platform !== "darwin" && platform !== "win32") return;
   const seen = new Map<string, string>();
   for (const { path } of files) {
-    const folded = path.normalize().toLowerCase();
+    const folded = foldPath(path, platform);
     const other = seen.get(folded);
-    if (other !== undefined) {
+    if (other !== undefined && other !== path) {
       const names = `${JSON.stringify(other)} and ${JSON.stringify(path)}`;
       const remedy = "select one of them with --include-files";
       throw new IoError("name-clash", `${names} are one file on this system; ${remedy}`);

@@ -1,10 +1,11 @@
 // Downloads the listed files of a directory, a Hugging Face repository or an artifact.
 
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { errorCode, errorMessage } from "@sampan/env";
 import { Semaphore } from "@sampan/env/async";
 import type { NodeEnv } from "@sampan/env/node";
 import {
+  checkFolder,
   type Download,
   type DownloadDeps,
   type Downloaded,
@@ -56,6 +57,7 @@ export async function saveTree(
 ): Promise<void> {
   const outputOf = (file: TreeFile): string => join(options.output, file.path);
   const update = async (file: TreeFile, output: string): Promise<Outcome> => {
+    checkFolder(options.output, dirname(file.path));
     if (file.digest && (await hasDigest(output, file.digest, signal))) return { kind: "exists" };
     return await save(deps, file, output);
   };
@@ -70,7 +72,10 @@ export async function saveTree(
     await file.use(output);
   };
   observer.planned(files.length, description);
-  await deps.writer.tidy(files.map(outputOf));
+  await deps.writer.tidy(
+    options.output,
+    files.map(({ path }) => path),
+  );
   const slots = new Semaphore(concurrentFiles);
   const saved = await Promise.allSettled(files.map((file) => slots.run(1, () => saveListed(file))));
   signal.throwIfAborted();
