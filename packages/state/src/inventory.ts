@@ -1,8 +1,7 @@
 // The objects on a server, read on demand. It translates the document's names to the server's ids.
 
 import type { Endpoint, ReplyOf } from "@sampan/registry/api";
-import type { ApiProject } from "@sampan/registry/schema";
-import { type Api, list, type Parts, send } from "./api.ts";
+import { type Api, type Parts, send } from "./api.ts";
 import { type Note, subjectOf } from "./entries.ts";
 import { type Kind, Refusal, type Scope, type Stored } from "./kinds/kind.ts";
 import { project } from "./kinds/projects.ts";
@@ -42,7 +41,6 @@ export function createInventory(
       all,
       idOf: (other, key) => idOf(other, [key]),
       cached,
-      projects,
       note: (key, message) => notes.push({ subject: subjectOf(kind, [...owner, key]), message }),
       leaveOut(key, reason) {
         const subject = subjectOf(kind, [...owner, key]);
@@ -56,11 +54,6 @@ export function createInventory(
     return bodies.getOrInsertComputed(key, () => send(api, endpoint, ...parts)) as Promise<
       ReplyOf<E>
     >;
-  }
-
-  function projects(): Promise<ApiProject[]> {
-    const listed = bodies.getOrInsertComputed("projects", () => list(api, "GET /projects"));
-    return listed as Promise<ApiProject[]>;
   }
 
   async function all<T>(kind: Kind<T>): Promise<Stored<T>[]> {
@@ -101,7 +94,7 @@ export function createInventory(
     (await byKey(kind, keys.slice(0, -1))).delete(keys.at(-1) ?? "");
   }
 
-  return { notes, objects, projects, scopeOf, byKey, idOf, forget };
+  return { notes, objects, scopeOf, byKey, idOf, forget };
 }
 
 export type Inventory = ReturnType<typeof createInventory>;

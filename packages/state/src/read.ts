@@ -5,6 +5,7 @@ import {
   type Api,
   ApiError,
   isForbidden,
+  list,
   mapConcurrently,
   send,
   usualRequestsMax,
@@ -62,7 +63,7 @@ export async function readDocument(
   const api = withRequestLimit(server, requestsMax);
   const inventory = createInventory(api, isRestricted, readKind);
   const caller = await readCaller(api);
-  const projects = await inventory.projects();
+  const projects = await list(api, "GET /projects");
   const needs = wanted === undefined ? everything : needsOf(wanted, isRestricted);
   const named = wanted?.document.projects?.map(byName) ?? [];
   const rights = isRestricted

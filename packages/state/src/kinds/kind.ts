@@ -2,7 +2,6 @@
 
 import type { Result } from "@sampan/env";
 import type { BodyOf, Endpoint, ReplyOf } from "@sampan/registry/api";
-import type { ApiProject } from "@sampan/registry/schema";
 import { type Api, callPath, isForbidden, lineOf, type Parts } from "../api.ts";
 import type { Document, Project, Settings } from "../document/document.ts";
 import type { Path } from "../document/field.ts";
@@ -53,8 +52,6 @@ export interface Scope {
   idOf(kind: Kind, key: string): Promise<number | string>;
   /** Sends a GET once for all kinds. */
   cached<E extends Endpoint>(endpoint: E, ...parts: Parts<E>): Promise<ReplyOf<E>>;
-  /** Lists the projects once for all readers. */
-  projects(): Promise<readonly ApiProject[]>;
   /** Reports what the document cannot express. */
   note(key: string, message: string): void;
   /** Reports an object that the document cannot express at all. */

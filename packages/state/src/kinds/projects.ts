@@ -128,7 +128,7 @@ export const project: Kind<Project> = {
       : "virtual_members must list other projects, each once";
   },
   keep: ({ name }, { hasImages }) => (hasImages(name) ? "it has images" : null),
-  read: async (scope) => storedProjects(scope, await scope.projects()),
+  read: async (scope) => storedProjects(scope, await list(scope.api, "GET /projects")),
   async readOne(scope, name) {
     const { status, body } = await trySend(scope.api, "GET /projects/:project", {
       params: { project: name },
