@@ -214,7 +214,7 @@ test("a wrong source, destination or flag is refused before any change", async (
   for (const [from, to, flags, code, says] of [
     [sampan, sampan, [], 1, /both the source and the destination/],
     [alias, sampan, [], 1, /is a Sampan/],
-    [sampan, harbor, [], 1, /is not Sampan/],
+    [sampan, harbor, [], 1, /is not a Sampan registry/],
     [endpoint, sampan, [], 3, /ECONNREFUSED/],
     [harbor, sampan, ["--secret-key-file", "key"], 2, /must be used together/],
     [harbor, sampan, ["--concurrency", "0"], 2, /between 1 and 64/],
