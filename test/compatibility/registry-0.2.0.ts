@@ -101,7 +101,13 @@ const checks: Readonly<Record<string, (installation: Installation) => Promise<vo
   },
 
   async "the audit log has its entries"({ expected, send }) {
-    await assertAudit(send, expected.audit);
+    // That release showed a stopped replication as a success.
+    const stopped = {
+      ...(expected.audit[134] as object),
+      operation_description: "replicate repository: team/app (stopped in execution 3)",
+      operation_result: false,
+    };
+    await assertAudit(send, expected.audit.with(134, stopped));
   },
 
   async "passwords, secrets, tokens and workload identities grant what they did"({

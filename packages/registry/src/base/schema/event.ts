@@ -97,7 +97,7 @@ export const eventSchema = {
     operation_description: { type: "string" },
     operation_result: { type: "boolean" },
     op_time: time,
-    /** A Sampan extension: what the description has in parentheses, such as `new secret`. */
+    /** A Sampan extension: what exactly happened, such as `new secret`. */
     details: { type: "string" },
     /** The last three are Sampan extensions, and depend on the reader's permissions. */
     client_address: { type: "string" },

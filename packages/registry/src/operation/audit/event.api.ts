@@ -8,17 +8,26 @@ import {
   type LoginFailureReason,
 } from "../../base/index.ts";
 
+/** Programs match the description of an entry, so other successes have their details only in `details`. */
+const describedTypes = new Set<LogEvent["type"]>([
+  "artifact.pushed",
+  "managed",
+  "user.login-failed",
+]);
+
 /** Returns the fields that every reader sees, and that searches match. */
 export function apiEvent(event: LogEvent): Omit<ApiEvent, "changes"> {
   const { resource, resourceType, operation } = auditTermsOf(event);
   const details = detailsOf(event);
+  const isDescribed = describedTypes.has(event.type) || !hasSucceeded(event);
+  const suffix = details && isDescribed ? ` (${details})` : "";
   return {
     id: event.seq,
     username: event.actor,
     resource,
     resource_type: resourceType,
     operation,
-    operation_description: `${operation} ${resourceType}: ${resource}${details && ` (${details})`}`,
+    operation_description: `${operation} ${resourceType}: ${resource}${suffix}`,
     operation_result: hasSucceeded(event),
     op_time: isoTime(event.occurredMs),
     ...(details && { details }),

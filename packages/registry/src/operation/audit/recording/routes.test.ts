@@ -88,8 +88,9 @@ test("real requests are logged with their client, and with the old and new value
       id = response.headers.get("location")?.split("/").at(-1) ?? id;
       const entries = await takeEntries(store);
       const text = entries
-        .flatMap(({ operation_description, changes = [] }) => [
+        .flatMap(({ operation_description, details, changes = [] }) => [
           operation_description,
+          details && `(${details})`,
           ...changes.map(changeText),
         ])
         .join(", ");
