@@ -5,6 +5,7 @@ import test from "node:test";
 import type { Store } from "@sampan/kv/txn";
 import { outboxRows } from "../../base/events/tables.ts";
 import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { pushImage, repository, testImage } from "../../base/meta/testing/meta-world.ts";
 import { apiBase } from "../../base/schema/index.ts";
 import { readScript } from "../../operation/audit/recording/testing/script.ts";
 import { recordRouteOf } from "./conditions.ts";
@@ -150,4 +151,17 @@ check("a condition reveals nothing to a stranger, and is never ignored", async (
   const body = { realname: "Bob", email: "bob@example.com" };
   equal((await api.call(`PUT ${apiBase}/users/1`, { authorization, headers, body })).status, 403);
   equal((await api.call(`PUT ${apiBase}/overrides?name=a`, { headers })).status, 400);
+});
+
+check("a deletion by tag spares an image that was pushed after the tags were read", async (api) => {
+  const path = `${apiBase}/projects/library/repositories/app/artifacts/latest`;
+  const push = (name: string) =>
+    pushImage(api.store, repository("library/app"), testImage(name), ["latest"]);
+  const remove = async (tag: string) =>
+    (await api.call(`DELETE ${path}`, { headers: { "If-Match": tag } })).status;
+  await push("old");
+  const old = await tagAt(api, `${path}/tags`);
+  await push("new");
+  equal(await remove(old), 412);
+  equal(await remove(await tagAt(api, `${path}/tags`)), 200);
 });

@@ -56,7 +56,8 @@ export const tagRoutes = [
     method: "GET",
     path: tags,
     access: { project: "tag:list" },
-    etag: { fields: ["name"] },
+    // The ID is derived from the digest, so the ETag changes when a push moves the tag in the path.
+    etag: { fields: ["name", "artifact_id"] },
     schema: { params: artifactParams, query: listQuery, reply: arrayOf(tagSchema) },
     handle: list,
   }),
