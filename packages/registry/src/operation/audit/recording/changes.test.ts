@@ -14,6 +14,11 @@ test("a list shows the removed and the added items, or its new order", () => {
   deepEqual(texts({ ids: [1], name: "", update_time: 1 }, { ids: [1], update_time: 2 }), []);
 });
 
+test("a count that a user sets is a change, but one that the registry keeps is not", () => {
+  const state = (count: number) => ({ dest_namespace_replace_count: count, repo_count: count });
+  deepEqual(texts(state(1), state(2)), ["dest_namespace_replace_count: 1 -> 2"]);
+});
+
 test("secrets, unknown text and the private parts of URLs are hidden", () => {
   for (const [value, expected] of [
     [{ new_field: "x" }, "new_field: [hidden]"],

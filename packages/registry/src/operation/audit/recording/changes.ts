@@ -12,8 +12,19 @@ export const valueCharsMax = 16_000;
 const fieldCharsMax = 120;
 
 /** These follow from other fields, or change without a request. */
-const derivedField =
-  /^(?:(?:creation|create|update|next_scheduled)_time|editable|status|used|last_used_at|\w+_count)$/;
+const derivedFields: ReadonlySet<string> = new Set([
+  "artifact_count",
+  "create_time",
+  "creation_time",
+  "editable",
+  "last_used_at",
+  "next_scheduled_time",
+  "pull_count",
+  "repo_count",
+  "status",
+  "update_time",
+  "used",
+]);
 
 interface Difference {
   readonly path: readonly string[];
@@ -80,7 +91,7 @@ function* differences({ path, before, after }: Difference): Generator<Difference
   }
   const [oldFields, newFields] = [new Map(Object.entries(old)), new Map(Object.entries(next))];
   for (const name of new Set([...oldFields.keys(), ...newFields.keys()])) {
-    if (path[0] !== "metadata" && derivedField.test(name)) continue;
+    if (path[0] !== "metadata" && derivedFields.has(name)) continue;
     yield* differences({
       path: [...path, name],
       before: oldFields.get(name),
