@@ -60,6 +60,9 @@ record only if it is still the same. Otherwise nothing happens, and the response
 | the start of a retention, replication or preheat execution | its policy |
 | the deletion of an artifact | the whole list of its tags |
 
+A replication that was started with a condition fails if its policy's source, destination, filters or
+overwriting change before it has ended.
+
 An ETag leaves out status, such as a webhook's backlog or a quota's usage. The OpenAPI document marks each
 operation that takes the header. Any other change responds to it with 400.
 

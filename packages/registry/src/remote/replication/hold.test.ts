@@ -178,3 +178,37 @@ test("a restored registry only adds at its replica, and catches up once it is co
   await until(async () => (await site.replication.status(id))?.failures.length === 0);
   assert.deepEqual(await read(), [moved.digest, null, added.digest]);
 });
+
+test("a confirmed run fails if its policy selects something else while it waits", async (t) => {
+  const [site, replica] = await Promise.all([openSite(t), openPeer(t)]);
+  const image = await site.push("library/app:v1", "one");
+  const policy = await site.link(replica, { trigger: { type: "manual" }, destNamespace: "seen" });
+  const base = `${site.url}/api/v2.0/replication`;
+  async function startConfirmed(): Promise<number> {
+    const shown = await fetch(`${base}/policies/${policy.id}`);
+    const started = await fetch(`${base}/executions`, {
+      method: "POST",
+      headers: { "Content-Type": "application/json", "If-Match": shown.headers.get("etag") ?? "" },
+      body: JSON.stringify({ policy_id: policy.id }),
+    });
+    assert.equal(started.status, 201, await started.text());
+    return Number(started.headers.get("location")?.split("/").at(-1));
+  }
+  const edit = async (fields: object) =>
+    assert.ok((await site.replication.updatePolicy(policy.id, { ...policy, ...fields }, by())).ok);
+
+  await setHold(site.store, "loss", by().nowMs);
+  const [outdated, unconfirmed] = [await startConfirmed(), await startPolicy(site, policy.id)];
+  await edit({ destNamespace: "other" });
+  const { status, statusText, total } = await ended(site, outdated);
+  assert.deepEqual(
+    [status, statusText, total],
+    ["Failed", "the replication policy was changed; run it again", 0],
+  );
+
+  const current = await startConfirmed();
+  await edit({ destNamespace: "other", description: "slower", speed: 10_000 });
+  await setHold(site.store, "loss", null);
+  for (const id of [unconfirmed, current]) assert.equal((await ended(site, id)).status, "Succeed");
+  assert.equal(await replica.digestOf("other/app", "v1"), image.digest);
+});

@@ -27,6 +27,7 @@ import {
   readLogPieces,
   replicationExecutions,
 } from "./executions/executions.store.ts";
+import { effectDigest } from "./policies/confirmed.ts";
 import { dryRun } from "./policies/dry-run.ts";
 import {
   findPolicy,
@@ -62,7 +63,8 @@ export function createReplication(env: Env, deps: OperationDeps): Replication {
     createPolicy: (fields, by) => createPolicy(store, fields, by).finally(wake),
     updatePolicy: (id, fields, by) => updatePolicy(store, { id, fields }, by).finally(wake),
     deletePolicy: (id, by) => deletePolicy(store, id, by).finally(wake),
-    start: (policyId, by) => start(store, { policyId, trigger: "manual" }, by).finally(wake),
+    start: (policyId, by, options) =>
+      start(store, { policyId, trigger: "manual", ...options }, by).finally(wake),
     stop: (executionId, by) => stop(store, executionId, by).finally(wake),
     listExecutions: (policyId) =>
       read(async (reader) => {
@@ -151,9 +153,15 @@ async function withDelay(
   return error ? { ...execution, statusText: `waiting for the registry: ${error}` } : execution;
 }
 
+interface StartRequest {
+  readonly policyId: number;
+  readonly trigger: "manual" | "scheduled";
+  readonly isConfirmed?: boolean;
+}
+
 function start(
   store: Store,
-  { policyId, trigger }: { readonly policyId: number; readonly trigger: "manual" | "scheduled" },
+  { policyId, trigger, isConfirmed }: StartRequest,
   { actor, nowMs }: Actor,
 ): Outcome<ReplicationExecution> {
   return runTransaction<ReplicationExecution, ReplicationFailure>(
@@ -180,7 +188,10 @@ function start(
         return err({ code: "policy-busy", message });
       }
       const fields = { policyId, trigger, operator: actor, startMs: nowMs };
-      const execution = await addExecution(transaction, fields);
+      const execution = await addExecution(transaction, {
+        ...fields,
+        ...(isConfirmed && { confirmed: effectDigest(policy) }),
+      });
       signalWork(transaction, policyId);
       if (trigger === "manual") {
         const event = {

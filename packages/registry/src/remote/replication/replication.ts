@@ -90,7 +90,12 @@ export interface Replication {
   updatePolicy(id: number, fields: PolicyFields, by: Actor): Outcome<Policy>;
   /** Also deletes the policy's executions. */
   deletePolicy(id: number, by: Actor): Outcome<null>;
-  start(policyId: number, by: Actor): Outcome<ReplicationExecution>;
+  /** A confirmed execution fails if the policy is changed to copy something else before it has ended. */
+  start(
+    policyId: number,
+    by: Actor,
+    options?: { readonly isConfirmed: boolean },
+  ): Outcome<ReplicationExecution>;
   /** Does nothing if the execution has ended. */
   stop(executionId: number, by: Actor): Outcome<null>;
   /** Newest first; of all policies if `policyId` is null. */

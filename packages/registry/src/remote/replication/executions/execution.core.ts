@@ -11,6 +11,8 @@ export interface ReplicationExecution {
   readonly trigger: ExecutionTrigger;
   /** The user who started it; empty unless it is manual. */
   readonly operator: string;
+  /** The `effectDigest` of the policy, if the execution may run only what its user has seen. */
+  readonly confirmed?: string;
   readonly status: Exclude<ReplicationStatus, "Pending">;
   /** The cause of a failure or delay, or empty. */
   readonly statusText: string;

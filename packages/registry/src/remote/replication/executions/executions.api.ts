@@ -96,8 +96,10 @@ export const executionRoutes = [
       paramsOf: ({ body }) => ({ policy: (body as { policy_id: number }).policy_id }),
     },
     schema: { body: startReplicationSchema },
-    async handle(context, { body, identity }, replication: Replication) {
-      const started = await replication.start(body.policy_id, requestActor(context, identity));
+    async handle(context, { body, identity, headers }, replication: Replication) {
+      const isConfirmed = (headers["if-match"]?.trim() ?? "*") !== "*";
+      const by = requestActor(context, identity);
+      const started = await replication.start(body.policy_id, by, { isConfirmed });
       if (!started.ok) return replicationFailed(started.error);
       return { status: 201, headers: { Location: `${base}/${started.value.id}` }, body: null };
     },

@@ -134,7 +134,10 @@ export async function pageExecutions(
   return { items: found.filter((execution) => execution !== null), total };
 }
 
-type Start = Pick<ReplicationExecution, "policyId" | "trigger" | "operator" | "startMs">;
+type Start = Pick<
+  ReplicationExecution,
+  "policyId" | "trigger" | "operator" | "startMs" | "confirmed"
+>;
 
 export async function addExecution(
   transaction: Transaction,

@@ -23,6 +23,7 @@ import { listExecutions } from "../executions/executions.store.ts";
 import { abandon, runFull } from "../executions/full-run.ts";
 import { clearQueue, sweepExecutions } from "../executions/history.ts";
 import type { PolicyContext } from "../executions/tasks.ts";
+import { effectDigest } from "../policies/confirmed.ts";
 import { findPolicy } from "../policies/policies.store.ts";
 import { followsEvents, replicatesDeletions } from "../policies/policy.core.ts";
 import { hasUnreadEvents } from "../policies/status.job.ts";
@@ -193,7 +194,7 @@ export class PolicyWorker {
     return [...this.#runs].some((run) => run.kind === kind);
   }
 
-  #attend({ id, trigger, isStopping }: ReplicationExecution, isPaused: boolean): void {
+  #attend({ id, trigger, isStopping, confirmed }: ReplicationExecution, isPaused: boolean): void {
     const context = this.#context;
     const runs = [...this.#runs];
     const run = runs.find(({ executionId }) => executionId === id);
@@ -210,6 +211,9 @@ export class PolicyWorker {
     if (isStopping || trigger === "event_based" || !context.sides.policy.enabled) {
       const text = isStopping ? "stopped" : this.#interruption();
       this.#start("cleanup", id, () => abandon(context, id, { status: "Stopped", text }));
+    } else if (confirmed !== undefined && confirmed !== effectDigest(context.sides.policy)) {
+      const text = "the replication policy was changed; run it again";
+      this.#start("cleanup", id, () => abandon(context, id, { status: "Failed", text }));
     } else if (!isPaused && runs.filter(({ kind }) => kind === "full").length < fullRunsMax) {
       this.#start("full", id, async ({ abort }) => {
         await runFull(context, id, abort.signal);
