@@ -39,6 +39,7 @@ export const limitFlow: TabCheck = {
     const dialog = await openDialog(page, "New robot");
     await textbox(dialog, "Name").fill("deploy");
     await submit(dialog, "Create");
+    await submit(page.getByRole("dialog", { name: "Copy the robot's secret" }), "Done");
     await page.reload();
     await tableRow(page, "shop+deploy").getByText("(storefront)").waitFor();
   },

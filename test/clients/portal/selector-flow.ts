@@ -28,7 +28,9 @@ export const selectorFlow: TabCheck = {
     await submit(rule, "Add");
     await tableRow(page, "Without labels withdrawn").getByText("Expiry honoured").waitFor();
     await button(page, "Dry run").click();
-    await button(page.getByRole("dialog", { name: "Dry run #" }), "Log").click();
+    const preview = page.getByRole("dialog", { name: "Dry run #" });
+    await preview.getByText("All repositories").click();
+    await button(preview, "Log").click();
     await tableRow(page, "1.9.0").getByText("rule 1: not the highest version").waitFor();
 
     await page.goto("/projects/versions/retention");
@@ -41,7 +43,7 @@ export const selectorFlow: TabCheck = {
     await page.getByText(warning).waitFor();
     await page.reload();
     await button(page, "Dry run").first().click();
-    await page.getByRole("dialog", { name: "Dry run #" }).getByText(warning).waitFor();
+    await preview.getByText(warning).waitFor();
 
     await page.goto("/admin/replication");
     const policy = await openDialog(page, "New policy");
