@@ -7,6 +7,7 @@ import { blockFlow } from "./block-flow.ts";
 import { browseFlows } from "./browse-flows.ts";
 import { browserNeeds, launchBrowser } from "./browser.ts";
 import { conflictFlow, permissionFlow } from "./conflicts/flows.ts";
+import { warningFlows } from "./conflicts/warnings.ts";
 import { startDemo } from "./demo/demo.ts";
 import { factsFlow } from "./facts-flow.ts";
 import { inNewTab } from "./fixture.ts";
@@ -74,6 +75,7 @@ async function prepare({ folder, atEnd, isShortRun = false }: Bench): Promise<re
     // It blocks an image, which earlier flows pull.
     runningFlow,
     permissionFlow,
+    ...warningFlows,
     // It changes the system's settings and its login provider.
     conflictFlow,
   ];

@@ -23,6 +23,7 @@ import type { ReactNode } from "react";
 import { commonText } from "../i18n/shared-messages.ts";
 import { ApiError, isRejected, noSessionRenewal, type Parts, requestAny } from "./client.ts";
 import { consolePart } from "./console.ts";
+import { useReportScope } from "./reported.ts";
 
 export const sessionKey = ["session"];
 const pollMs = 1_500;
@@ -157,8 +158,9 @@ export function useAction<Input = void, Output = unknown>(
   run: (input: Input) => Promise<Output>,
   { success, showsError = false }: ActionOptions = {},
 ): UseMutationResult<Output, Error, Input> {
+  const inScope = useReportScope();
   return useMutation({
-    mutationFn: run,
+    mutationFn: (input: Input) => inScope(() => run(input)),
     onSuccess: () => {
       if (success !== undefined) notify(success, "green");
     },

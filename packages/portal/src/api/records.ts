@@ -10,6 +10,7 @@ import { differencesOf } from "./differences.ts";
 import { type Fields, isFields, merge, touchedFields } from "./merge.ts";
 import { recordText } from "./messages.ts";
 import { keyOf, type Page, queryClient } from "./queries.ts";
+import { reported } from "./reported.ts";
 
 /** The record may change between the read and the write. After this many attempts, the error is shown. */
 const attemptsMax = 4;
@@ -35,12 +36,6 @@ interface At<E extends Endpoint> {
   readonly params?: ParamsOf<E>;
   readonly query?: object;
 }
-
-/**
- * The versions that an error has described to the user, by path and by the version on the page. When the
- * user repeats the action, only later changes stop it.
- */
-const reported = new Map<string, unknown>();
 
 /** Calls `write`, which must send the headers. Throws `RecordChangedError` if the record has changed. */
 export async function ifUnchanged<E extends ReadEndpoint, Output, Part = ReplyOf<E>>(

@@ -9,6 +9,7 @@ import { ApiError, send } from "../../api/client.ts";
 import { useShownInForm } from "../../api/edits.ts";
 import { queryClient, sessionKey, useAction } from "../../api/queries.ts";
 import { saveRecord } from "../../api/records.ts";
+import { useUnsavedChanges } from "../../components/leave-guard.tsx";
 import { Section } from "../../components/page.tsx";
 import { ErrorAlert } from "../../components/states.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
@@ -71,6 +72,7 @@ function ProfileForm({ user }: { readonly user: ApiUser }): ReactNode {
     validate: { email: emailProblem, realname: realNameProblem },
   });
   const shown = useShownInForm(form, user, profileOf(user));
+  useUnsavedChanges(form.isDirty());
   const save = async (): Promise<void> => {
     const { values } = form;
     const edit = { shown, before: profileOf(shown), after: profileOf(values) };

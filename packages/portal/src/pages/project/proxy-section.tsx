@@ -9,6 +9,7 @@ import { touchedFields } from "../../api/merge.ts";
 import { queryClient, useAction } from "../../api/queries.ts";
 import { saveFields } from "../../api/records.ts";
 import { useProject } from "../../api/session.ts";
+import { useUnsavedChanges } from "../../components/leave-guard.tsx";
 import { NumberField } from "../../components/number-field.tsx";
 import { Section } from "../../components/page.tsx";
 import { isStorageLimit, SizeInput } from "../../components/size-input.tsx";
@@ -64,6 +65,7 @@ export function ProxySection({
   const { project } = useProject();
   const form = useForm({ initialValues: valuesOf(project.metadata) });
   const shown = useShownInForm(form, project, valuesOf(project.metadata));
+  useUnsavedChanges(form.isDirty());
   const save = useAction(
     async (values: ProxyValues) => {
       const metadata = touchedFields(metadataOf(valuesOf(shown.metadata)), metadataOf(values));

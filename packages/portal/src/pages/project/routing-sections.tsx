@@ -10,6 +10,7 @@ import { touchedFields } from "../../api/merge.ts";
 import { queryClient, useAction } from "../../api/queries.ts";
 import { ifUnchanged } from "../../api/records.ts";
 import { useProject, useSession } from "../../api/session.ts";
+import { useUnsavedChanges } from "../../components/leave-guard.tsx";
 import { Section } from "../../components/page.tsx";
 import { ErrorAlert } from "../../components/states.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
@@ -23,6 +24,7 @@ function routingOf({ mirror = false, mirror_host = "", virtual_members = [] }: A
 function useRoutingForm() {
   const saved = routingOf(useProject().project);
   const form = useForm({ initialValues: saved });
+  useUnsavedChanges(form.isDirty());
   return { form, shown: useShownInForm(form, saved, saved) };
 }
 

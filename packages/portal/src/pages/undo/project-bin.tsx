@@ -16,6 +16,7 @@ import { Time, useFormats } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { shortDigest } from "../artifact/artifact-facts.ts";
 import { causeText, PastArtifact } from "./change-parts.tsx";
+import { EmptyDialog } from "./empty-dialog.tsx";
 import { BinFigures } from "./figures.tsx";
 import { InUseDialog } from "./in-use.tsx";
 import { useText } from "./messages.ts";
@@ -142,21 +143,7 @@ export function ProjectBin(): ReactNode {
           </Text>
         </InUseDialog>
       )}
-      {open?.type === "empty" && (
-        <InUseDialog
-          findInUse={() => [send("GET /projects/:project/trash/in-use", { params })]}
-          title={t("emptyBin")}
-          submitLabel={t("purge")}
-          submit={() =>
-            send("DELETE /projects/:project/trash", { params, query: { all: true } }).then(
-              reportPurge,
-            )
-          }
-          onClose={close}
-        >
-          {t("emptyWarning", { name: project.name })} {t("cannotUndo")}
-        </InUseDialog>
-      )}
+      {open?.type === "empty" && <EmptyDialog onClose={close} />}
     </>
   );
 }
