@@ -69,7 +69,6 @@ const emptiedBin: TabCheck = {
     await dialog.getByRole("alert").getByText(`${name}:later`).waitFor();
     await dialog.getByText("全部 2 个条目").waitFor();
     await settle();
-    await page.screenshot({ path: "/tmp/saves-conflict.png" }); // TEMP
     equal(await count(), 2);
     await submit(dialog, "永久删除");
     equal(await count(), 0);

@@ -182,7 +182,10 @@ test("a restored registry only adds at its replica, and catches up once it is co
 test("a confirmed run fails if its policy selects something else while it waits", async (t) => {
   const [site, replica] = await Promise.all([openSite(t), openPeer(t)]);
   const image = await site.push("library/app:v1", "one");
-  const policy = await site.link(replica, { trigger: { type: "manual" }, destNamespace: "seen" });
+  const policy = await site.link(replica, {
+    trigger: { type: "manual" },
+    destNamespace: "library",
+  });
   const base = `${site.url}/api/v2.0/replication`;
   async function startConfirmed(): Promise<number> {
     const shown = await fetch(`${base}/policies/${policy.id}`);
@@ -199,7 +202,7 @@ test("a confirmed run fails if its policy selects something else while it waits"
 
   await setHold(site.store, "loss", by().nowMs);
   const [outdated, unconfirmed] = [await startConfirmed(), await startPolicy(site, policy.id)];
-  await edit({ destNamespace: "other" });
+  await edit({ destNamespace: "library/other" });
   const { status, statusText, total } = await ended(site, outdated);
   assert.deepEqual(
     [status, statusText, total],
@@ -207,8 +210,8 @@ test("a confirmed run fails if its policy selects something else while it waits"
   );
 
   const current = await startConfirmed();
-  await edit({ destNamespace: "other", description: "slower", speed: 10_000 });
+  await edit({ destNamespace: "library/other", description: "slower", speed: 10_000 });
   await setHold(site.store, "loss", null);
   for (const id of [unconfirmed, current]) assert.equal((await ended(site, id)).status, "Succeed");
-  assert.equal(await replica.digestOf("other/app", "v1"), image.digest);
+  assert.equal(await replica.digestOf("library/other/app", "v1"), image.digest);
 });
