@@ -91,7 +91,7 @@ export async function saveArtifact(
     // The download of each file reports the error.
     await makeFolder(output, parent).catch(() => {});
   }
-  // An archive is opened again after it was verified, so nobody else may write to its directory.
+  // An archive is opened again after it was verified, so no other user may write to its directory.
   const archives =
     plain.length === files.length
       ? null

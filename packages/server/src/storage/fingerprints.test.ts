@@ -18,6 +18,7 @@ interface Start {
   readonly database?: string;
   readonly url?: string;
   readonly bucket?: string;
+  readonly endpoint?: string;
 }
 
 function card(name: string, address: string, assignType = "0"): Files {
@@ -50,7 +51,7 @@ async function createMachines(t: TestContext) {
   t.mock.property(process, "env", { ...process.env, KUBERNETES_SERVICE_HOST: undefined });
   return async (
     files: Files,
-    { name, database, url, bucket }: Start = {},
+    { name, database, url, bucket, endpoint }: Start = {},
   ): Promise<StoreLocation> => {
     const root = world.path(world.env.random.uuid());
     for (const [path, text] of Object.entries(files)) {
@@ -66,7 +67,13 @@ async function createMachines(t: TestContext) {
     const shared = { sharedBy: "postgres", database: { address: database } } as Records;
     const records = database === undefined ? { sharedBy: null } : shared;
     const blobs = (bucket === undefined ? null : { bucket, prefix: "" }) as Config["blobs"];
-    const config = { deploymentName: name ?? null, externalUrl: url ?? null, blobs };
+    const config = {
+      deploymentName: name ?? null,
+      externalUrl: url ?? null,
+      blobs,
+      s3Endpoint: endpoint ?? null,
+      azureAccount: null,
+    };
     return await locateStore({ ...records, directory }, config, root);
   };
 }
@@ -168,6 +175,15 @@ test("a container is known by its volume, with an embedded or a remote store", a
   equal(stays(await on(container("8:1 /data"), named), moved), true);
 });
 
+test("a container's volume on btrfs is known by its disk", async (t) => {
+  const on = await createMachines(t);
+  const link = { "sys/class/block/sda1": "-> sys/devices/sda/sda1" };
+  const btrfs = (serial: string) =>
+    on({ ...container("0:31 /a", serial, "btrfs /dev/sda1"), ...link });
+  equal(stays(await btrfs("vol-1"), await btrfs("vol-1")), true);
+  equal(stays(await btrfs("vol-1"), await btrfs("vol-2")), false);
+});
+
 test("a network volume is known by its export, under any name of its server", async (t) => {
   const on = await createMachines(t);
   const nfs = (root: string, source: string) => on(container(`0:60 ${root}`, "", `nfs4 ${source}`));
@@ -206,6 +222,9 @@ test("a clone of a remote store is known by its bucket", async (t) => {
   const before = await on(original, { ...remote, bucket: "images" });
   equal(stays(before, await on(clone, { ...remote, bucket: "images" })), true);
   equal(stays(before, await on(clone, { ...remote, bucket: "staging" })), false);
+  const at = (endpoint: string) => on(original, { ...remote, bucket: "images", endpoint });
+  equal(stays(await at("http://s3.test:9000"), await at("https://s3.test")), true);
+  equal(stays(await at("https://s3.test"), await at("https://staging.test")), false);
 });
 
 test("another public host is a move, but exposing a registry is not", async (t) => {
@@ -214,6 +233,8 @@ test("another public host is a move, but exposing a registry is not", async (t) 
     ["https://registry.test", "https://staging.test", false],
     ["http://sampan.production.svc", "http://sampan.staging.svc", false],
     ["http://192.0.2.1:8080", "http://192.0.2.2:8080", false],
+    ["https://registry.test", "http://192.0.2.2:8080", false],
+    ["https://registry.test", "http://sampan.staging.svc", false],
     ["http://registry.test:8080", "https://Registry.test", true],
     ["http://sampan.production.svc", "https://registry.test", true],
     ["http://192.0.2.1:8080", "https://registry.test", true],

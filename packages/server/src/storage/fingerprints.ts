@@ -22,7 +22,7 @@ const containerMarks = [".dockerenv", "run/.containerenv", "run/WSL"];
 /** `root` is the root of the machine's filesystem. */
 export async function locateStore(
   records: Pick<Records, "directory" | "sharedBy" | "fingerprint" | "database">,
-  config: Pick<Config, "deploymentName" | "externalUrl" | "blobs">,
+  config: Pick<Config, "deploymentName" | "externalUrl" | "blobs" | "s3Endpoint" | "azureAccount">,
   root = "/",
 ): Promise<StoreLocation> {
   const { deploymentName, blobs } = config;
@@ -50,10 +50,12 @@ export async function locateStore(
   // Machines come and go around a store that runs elsewhere, but its blobs stay where they are.
   const isLocal = localDatabase.test(store);
   const identity = isLocal ? onMachine : withName(unidentified, deploymentName);
+  const endpointHosts = Object.values(marksOfUrl(config.s3Endpoint)).flat();
+  const bucketService = config.azureAccount ? [config.azureAccount] : endpointHosts;
   const ofBlobs =
     blobs === null
       ? await markStorage(records.directory.blobs)
-      : { bucket: [`${blobs.bucket}/${blobs.prefix}`] };
+      : { bucket: [`${blobs.bucket}/${blobs.prefix}`], bucketService };
   const marks = { ...everywhere, ...(isLocal && isOwnMachine && local), ...ofBlobs };
   const fingerprint = records.fingerprint ?? records.sharedBy;
   return { fingerprint, store, ...identity, marks, directory, isShared: true };

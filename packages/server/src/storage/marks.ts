@@ -3,7 +3,7 @@
 
 import { hash } from "node:crypto";
 import { readdir, readFile, realpath } from "node:fs/promises";
-import { dirname, join, relative } from "node:path";
+import { basename, dirname, join, relative } from "node:path";
 import type { StoreLocation } from "@sampan/registry/meta";
 
 export type Marks = Required<StoreLocation>["marks"];
@@ -55,10 +55,14 @@ export async function markVolume(root: string, directory: string): Promise<Marks
   if (mount === undefined) return {};
   // A file server has several names and addresses.
   const source = namedBySource.test(mount.type) ? mount.source.replace(/^.*:|^\/\/[^/]*/, "") : "";
+  // Btrfs has a device number of its own, so only its source leads to the disk.
+  const node = await realpath(join(root, mount.source)).catch(() => mount.source);
+  const device =
+    mount.type === "btrfs" ? `sys/class/block/${basename(node)}` : `sys/dev/block/${mount.device}`;
   const volume = [join("/", source, mount.root, relative(mount.point, path), ".")];
   return {
     volume,
-    disks: isPod() ? [] : await serialsOf(join(root, "sys/dev/block", mount.device)),
+    disks: isPod() ? [] : await serialsOf(join(root, device)),
   };
 }
 

@@ -28,9 +28,15 @@ export function isAt(known: KnownLocation, location: StoreLocation): boolean {
   const matches = (recorded: readonly string[], found: readonly string[]): boolean =>
     recorded.length === 0 || found.length === 0 || found.some((each) => recorded.includes(each));
   const marksOf = (kind: string): string[] => (known.marks ?? []).flatMap((at) => at[kind] ?? []);
+  // An installation goes from an address to a DNS name, but only a copy goes the other way.
+  const hasLeftName = (marks: Marks): boolean => {
+    const kind = ["publicAddress", "service"].find((each) => each in marks);
+    return kind !== undefined && marksOf(kind).length === 0 && marksOf("publicName").length > 0;
+  };
   return [location, location.directory].some(
     ({ fingerprint, store, deployment, recognized = deployment, marks = {} }) =>
       fingerprint === known.fingerprint &&
+      !hasLeftName(marks) &&
       matches(known.stores, [store]) &&
       matches(known.deployments, recognized) &&
       Object.entries(marks).every(([kind, found]) => matches(marksOf(kind), found)),
