@@ -45,6 +45,23 @@ const headlines: readonly Headline[] = [
     source: ["bench-p2p-rollout", "first pull: time", "s", "Dragonfly"],
   },
   {
+    title: "P2P: an image's second version to 2 nodes at 50 Mbit/s, bytes sent",
+    source: [
+      "bench-p2p-update-two",
+      "2 nodes, second version, 50 Mbit/s",
+      "% of the layer, sent for each node",
+      "0.6.0",
+    ],
+  },
+  {
+    title: "P2P: the same, time",
+    source: ["bench-p2p-update-two", "2 nodes, second version, 50 Mbit/s", "s", "0.6.0"],
+  },
+  {
+    title: "P2P: the same to 16 nodes, time",
+    source: ["bench-p2p-update", "16 nodes, second version, 50 Mbit/s", "s", "0.6.0"],
+  },
+  {
     title: "P2P: the nodes' CPU time, 100 MB to 16 nodes",
     source: ["bench-p2p-dfget", "dfget: CPU, all nodes", "s", "Dragonfly"],
   },
@@ -61,6 +78,23 @@ const headlines: readonly Headline[] = [
     source: ["bench-kv-cluster-tikv", "transactional put, 128 in flight", "/s", "tikv"],
   },
   {
+    title: "Store: the same, p99",
+    source: ["bench-kv-cluster-tikv", "transactional put, 128 in flight", "ms, p99", "tikv"],
+  },
+  {
+    title: "Store: transactional put on 30 regions, 3 replicas, 128 in flight",
+    source: [
+      "bench-kv-cluster-tikv",
+      "transactional put on 30 regions, 128 in flight",
+      "/s",
+      "tikv",
+    ],
+  },
+  {
+    title: "Store: sysbench read-write through TiDB, one store",
+    source: ["bench-tidb-tikv", "read-write transactions, 16 threads", "/s", "tikv"],
+  },
+  {
     title: "Store: median delay of 1,000 watches under load",
     source: [
       "bench-kv-watch",
@@ -75,6 +109,7 @@ const peerTitles: Readonly<Record<string, string>> = {
   harbor: "Harbor",
   direct: "direct pull",
   tikv: "TiKV",
+  "0.6.0": "without deltas",
 };
 
 /** The names of the files that the headlines come from. */

@@ -95,15 +95,22 @@ test("a figure appears once, beside each peer and without targets or earlier rel
   const rows = [
     measured("pull", "MB/s", "zot", [300, 200]),
     measured("pull", "MB/s", "curl", [300, 0]),
-    measured("pull", "MB/s", "bar", [300, 250]),
+    measured("pull", "MB/s", "limit", [300, 250]),
     measured("pull", "MB/s", "0.2.0", [300, 100]),
-    measured("pull, more than curl", "ms", "limit", [0.001, 15]),
   ];
   assert.deepEqual(renderRows(rows).split("\n"), [
     "| Workload | Unit | Sampan | zot | curl |",
     "| --- | --- | --: | --: | --: |",
     "| pull | MB/s | 300 | 200 |  |",
   ]);
+});
+
+test("only the table of updates shows the earlier release", () => {
+  const rows = [measured("pull", "s", "0.6.0", [3, 2])];
+  const pageOf = (bench: string): string =>
+    withRun("<!-- a --><!-- /a -->", "a", { bench, commit: "abc", node: "26", taken: "", rows });
+  assert.match(pageOf("p2p-update"), /\| pull \| s \| 3 \| 2 \|\n/);
+  assert.match(pageOf("p2p"), /\| pull \| s \| 3 \|\n/);
 });
 
 test("a zero that is the target meets it, and is shown", () => {

@@ -9,12 +9,11 @@ import { figure, type Row, type Run, renderSetup } from "./result.ts";
  * What a benchmark compares itself with that is not a measurement of something else: its own
  * targets, and other rows of the same run.
  */
-const hiddenPeers =
-  /^(bar|target|limit|first sketch|fresh store|forwards|get|one by one|1 writer)$/;
+const hiddenPeers = /^(target|limit|fresh store)$/;
 /** Benchmarks run earlier releases to detect regressions. The pages describe only the current one. */
 const earlierRelease = /^\d+\.\d+\.\d+$/;
-/** Differences between two other rows, which exist only to be checked against a target. */
-const hiddenWorks = /more than curl$/;
+/** The exception: this benchmark shows what deltas change, beside a release that has none. */
+const benchBesideRelease = "p2p-update";
 
 /** Returns the page with `text` between the marks of `name`. */
 export function withText(page: string, name: string, text: string): string {
@@ -33,7 +32,8 @@ export function withRun(page: string, name: string, run: Run): string {
   const date = run.taken.slice(0, 10);
   const setup = run.rocksdb === undefined ? `Node ${run.node}` : renderSetup(run);
   const source = `Commit \`${run.commit}\`, ${date}, ${setup} ([data](${name}.json)).`;
-  return withText(page, name, `\n${source}\n\n${renderRows(run.rows)}\n`);
+  const rows = renderRows(run.rows, { showsReleases: run.bench === benchBesideRelease });
+  return withText(page, name, `\n${source}\n\n${rows}\n`);
 }
 
 /** Returns the names of the runs that the page has marks for. */
@@ -42,12 +42,11 @@ export function runNames(page: string): string[] {
 }
 
 /** Returns a Markdown table in which each of Sampan's figures appears once. */
-export function renderRows(all: readonly Row[]): string {
-  const rows = all.filter(({ work }) => !hiddenWorks.test(work));
+export function renderRows(rows: readonly Row[], { showsReleases = false } = {}): string {
   const works = distinct(rows.map(({ work }) => work));
   const units = distinct(rows.map(({ unit }) => unit));
   const peers = distinct(rows.flatMap(({ peerName }) => peerName ?? [])).filter(
-    (peer) => !hiddenPeers.test(peer) && !earlierRelease.test(peer),
+    (peer) => !hiddenPeers.test(peer) && (showsReleases || !earlierRelease.test(peer)),
   );
   const ours = (work: string, unit: string) => {
     const same = rows.filter((row) => row.work === work && row.unit === unit);
