@@ -29,52 +29,34 @@ import { benchKvProfile } from "./kv/profile.ts";
 import { benchKvRegions } from "./kv/regions/regions.ts";
 import { benchKvRestart } from "./kv/restart.ts";
 import { benchRocksdb } from "./kv/rocksdb.ts";
-import { benchKvSize } from "./kv/size.ts";
 import { benchKvWatch } from "./kv/watch.ts";
 import { benchKvWire } from "./kv/wire.ts";
-import { benchKvYcsb } from "./kv/ycsb.ts";
 import { benchLazy } from "./lazy/lazy.ts";
-import { benchFiles } from "./p2p/files.ts";
 import { benchFleet } from "./p2p/fleet/fleet.ts";
 import { benchIdleAgent } from "./p2p/idle.ts";
 import { benchImage } from "./p2p/image.ts";
 import { benchLargeFile } from "./p2p/large.ts";
-import { benchLinks } from "./p2p/links.ts";
-import { benchOneNode } from "./p2p/one.ts";
 import { benchRollout } from "./p2p/rollout/rollout.ts";
 import { benchRunning } from "./p2p/running.ts";
 import { benchSimulatedSwarm } from "./p2p/simulated.ts";
-import { benchSmall } from "./p2p/small.ts";
 import { benchSwarm } from "./p2p/swarm.ts";
 import { benchUpdate } from "./p2p/update.ts";
 import { benchBackup } from "./registry/backup.ts";
-import { benchCollection } from "./registry/collection.ts";
-import { benchDeletion } from "./registry/deletion.ts";
-import { benchHarborImport } from "./registry/harbor-import.ts";
 import { benchManagement } from "./registry/management.ts";
 import { benchPortal } from "./registry/portal.ts";
 import { benchProduction } from "./registry/production/production.ts";
 import { benchProfile } from "./registry/profile.ts";
 import { benchRegistry } from "./registry/registry.ts";
-import { benchReplication } from "./registry/replication.ts";
-import { benchRetention } from "./registry/retention.ts";
 import { benchScale } from "./registry/scale.ts";
-import { benchRegistrySize } from "./registry/size.ts";
-import { benchTrust } from "./registry/trust.ts";
-import { benchUndo } from "./registry/undo.ts";
+import { benchWriteCost } from "./registry/write-cost.ts";
 import { benchScan } from "./scan/scan.ts";
-import { benchHotRow } from "./tidb/hot-row.ts";
-import { benchLogBackup } from "./tidb/log-backup.ts";
 import { benchTidb } from "./tidb/tidb.ts";
 
 const benches: Record<string, (options: BenchOptions) => Promise<Row[]>> = {
   backup: benchBackup,
-  collection: benchCollection,
-  deletion: benchDeletion,
   deltas: benchDeltas,
   footprint: benchFootprint,
   growth: benchGrowth,
-  "harbor-import": benchHarborImport,
   kv: benchKv,
   "kv-cluster": benchKvCluster,
   "kv-data": benchKvData,
@@ -83,40 +65,28 @@ const benches: Record<string, (options: BenchOptions) => Promise<Row[]>> = {
   "kv-profile": benchKvProfile,
   "kv-regions": benchKvRegions,
   "kv-restart": benchKvRestart,
-  "kv-size": benchKvSize,
   "kv-watch": benchKvWatch,
   "kv-wire": benchKvWire,
-  "kv-ycsb": benchKvYcsb,
   lazy: benchLazy,
-  links: benchLinks,
   management: benchManagement,
   p2p: benchSwarm,
-  "p2p-files": benchFiles,
   "p2p-fleet": benchFleet,
   "p2p-idle": benchIdleAgent,
   "p2p-image": benchImage,
   "p2p-large": benchLargeFile,
-  "p2p-one": benchOneNode,
   "p2p-rollout": benchRollout,
   "p2p-running": benchRunning,
   "p2p-simulated": benchSimulatedSwarm,
-  "p2p-small": benchSmall,
   "p2p-update": benchUpdate,
   portal: benchPortal,
   production: benchProduction,
   profile: benchProfile,
   registry: benchRegistry,
-  "registry-size": benchRegistrySize,
-  replication: benchReplication,
-  retention: benchRetention,
   rocksdb: benchRocksdb,
   scale: benchScale,
   scan: benchScan,
   tidb: benchTidb,
-  "tidb-hot-row": benchHotRow,
-  "tidb-log": benchLogBackup,
-  trust: benchTrust,
-  undo: benchUndo,
+  "write-cost": benchWriteCost,
 };
 
 const storeMegabytesMax = 1000;
@@ -130,9 +100,6 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
                  (--only store: GET and push on the embedded store, PostgreSQL and a KV cluster)
                  (--only workers: the same on PostgreSQL, with one worker and with two)
   backup         time and memory of backups, a restore and a rebuild (SAMPAN_BENCH_DATA=DIR reuses the data)
-  registry-size  reads of one repository, alone and among 10,000 others
-  collection     garbage collection speed and its effect on concurrent pushes
-  deletion       deleting a repository with 5,000 artifacts (SAMPAN_BENCH_DATA=DIR reuses the data)
   deltas         size, CPU time and memory of deltas between real layers, beside gzip -d; it needs Go, pip
                  and Debian 12's apt (--only Python, npm, Debian, model or large, or several: "npm|model")
   footprint      CPU time and memory of commands, a registry's start, 64 pulls and a P2P pull; peers: 0.6.0,
@@ -140,7 +107,6 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
                  or several: "plain|TLS")
   growth         every read-only route and command, and the bulk operations, on a small and a tenfold
                  installation, ranked by CPU time, requests and growth (--only "GET /users|gc run")
-  harbor-import  the import of an empty Harbor at HARBOR_URL that it fills, compared with skopeo sync
   management     list APIs on 100,000 artifacts, 16 clients (SAMPAN_BENCH_DATA=DIR reuses the data)
   kv             a standalone node, 1 to 1,000 concurrent requests, and a bulk load; peers: etcd,
                  0.6.0, tikv (if BENCH_TIKV is a folder with tikv-server and pd-server)
@@ -157,19 +123,15 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   kv-regions     three stores with 1 GiB of memory and many regions, beside 300 regions: idle, through a
                  store's failure and return, and under load (--only failure or load)
   kv-restart     failed and delayed writes while each store and PD member is restarted with SIGTERM
-  kv-size        startup time and memory of a store, idle and with 1,000 regions
   kv-watch       the delay from commit to delivery, and the writers' rate with 0, 1 and 1,000 watchers;
                  peers: etcd (default), none (--only "one node" or "three replicas")
   kv-wire        the store's protobuf codec, in frames of 128 requests
-  kv-ycsb        YCSB workloads A to F on a standalone node, with go-ycsb
   lazy           time until a container prints, with lazy and full pulls of a 500 MB image, and the cost of
                  its conversion beside Debian's ctr-remote (or BENCH_CTR_REMOTE); needs root and STARGZ_BIN
                  (--only conversion, lazy, later or full, or several: "lazy|later")
-  links          P2P connections: throughput, CPU time, and memory of 5,000 idle ones
   p2p            one blob to N nodes at once over shaped links (needs root); peers: aria2, curl,
                  dragonfly, 0.6.0 (--only pull, started or dfget;
                  SAMPAN_BENCH_LOGS=DIR keeps the logs)
-  p2p-files      one file to 8 nodes, with and without compression (needs root); peers: curl
   p2p-fleet      a supernode with four agents and --nodes N light nodes (5000): idle, in a roll-out and when
                  all reconnect; up to 1,000 also beside a peer: 0.6.0 (default), none
   p2p-idle       memory and CPU time of an idle agent
@@ -178,13 +140,11 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   p2p-large      one large file to one node over an unlimited link (needs root), compared with 0.6.0,
                  and with Dragonfly if BENCH_DRAGONFLY is a folder with dfdaemon, dfget and scheduler;
                  peers: 0.6.0, dragonfly, none (--only first, cached, link or pull)
-  p2p-one        one blob of 1 GB to one node over 1 Gbit/s, compared with curl (needs root)
   p2p-rollout    new agents pull 15 layers of 300 MB in all over unlimited links, and then a second image
                  (needs root); peers: direct and 0.6.0 (default), dragonfly (default if BENCH_DRAGONFLY is
                  set; see p2p-large), none (--only first or later)
   p2p-running    5,000 light agents report 50 containers each: CPU time at rest, and searches
   p2p-simulated  swarms of 100 to 15,000 nodes with faults, compared with the lower bound
-  p2p-small      1 KB through an agent; a supernode with 5,000 nodes, and 1,000 concurrent requests
   p2p-update     containerd on --nodes N downloads the second version of an image, compared with 0.6.0
                  (needs root and what deltas needs; --only second, unlimited or unrelated;
                  a round of one workload takes two to four minutes)
@@ -193,8 +153,6 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
                  peers: 0.6.0 (default), harbor (default if HARBOR_URL is set; see registry), none
                  (--quick: only one client's requests, with their kinds, and no default peers)
   profile        CPU profile of the registry (needs perf)
-  replication    a first copy, a changed layer and the delay after a push, compared with skopeo sync
-  retention      a dry run and a real run during pulls (SAMPAN_BENCH_DATA=DIR reuses the data)
   rocksdb        the RocksDB addon alone
   scale          lists, retention, GC and a backup with --artifacts N, a tenth of them in one repository
                  (SAMPAN_BENCH_DATA=DIR reuses the data)
@@ -202,25 +160,21 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   tidb           sysbench, its requests by type and an aggregate through TiDB (needs sysbench, TiDB), and
                  TPC-C if GO_TPC names a built go-tpc; peers: unistore and 0.6.0 (default), none,
                  tikv (see kv)
-  tidb-hot-row   4 and 256 sessions of TiDB update one row; peers: 0.6.0 (default), none
-  tidb-log       sysbench on three stores, with and without BR's log backup (needs sysbench, TiDB, br)
-  trust          manifest GETs with the signature gate on and off
-  undo           manifest GETs and small pushes compared with 0.6.0; restoring 10,000 artifacts
-                 (--only cost: CPU time of pushes and deletions)
+  write-cost     CPU time of small pushes and of deletions, compared with 0.6.0
 
   --peers a,b  also measure these programs, in the same rounds
   --rounds N   number of rounds; the results are medians (3; lazy and production: 1; growth: 2)
   --warm-up SECONDS  unmeasured load on every server before its first workload (${warmUpSecondsDefault};
                production, kv-watch: 6); later workloads get a sixth of it; for kv, kv-cluster, kv-profile,
-               kv-watch, kv-wire, kv-ycsb, management, p2p-small, production, profile, registry,
-               registry-size, kv-overload, rocksdb, tidb, tidb-hot-row, tidb-log, trust and undo
-  --only TEXT  run only workloads whose names contain TEXT; for registry, deletion, footprint, kv, kv-cluster,
-               kv-profile, kv-watch, kv-ycsb, lazy, management, p2p, p2p-files, p2p-image, p2p-large,
-               p2p-rollout, p2p-simulated, p2p-small, portal, production, replication, scan, tidb and undo;
+               kv-overload, kv-watch, kv-wire, management, production, profile, registry, rocksdb, tidb
+               and write-cost
+  --only TEXT  run only workloads whose names contain TEXT; for registry, footprint, kv, kv-cluster,
+               kv-profile, kv-watch, lazy, management, p2p, p2p-image, p2p-large, p2p-rollout,
+               p2p-simulated, portal, production, scan and tidb;
                kv, kv-cluster, kv-profile and tidb accept alternatives: "read-write|TPC-C"
   --seconds N  for production: duration of each load (10); for tidb: of the long load (600);
                for kv-pd: of the traffic (30)
-  --nodes N, --size MB, --rate MBIT  for p2p, p2p-update and p2p-files: number of nodes (16; p2p-files: 8),
+  --nodes N, --size MB, --rate MBIT  for p2p and p2p-update: number of nodes (16),
                blob size (100), link rate (50); for lazy: 4, 500 and 100
   --size MIB, --row-size BYTES  for kv-data: all rows (8192) and one (4096); it needs three times the
                disk space
@@ -230,10 +184,8 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   --nodes N, --size MB  for p2p-rollout: number of agents (4) and image size (300); each pull needs
                disk space for N + 3 copies
   --layer MIB  for p2p-rollout, instead of --size: the image is one layer of this size
-  --images N, --image-size MIB  for replication: small images (1000), size of the large one (1024)
-  --artifacts N  for backup, retention, scale, deletion, harbor-import, production and undo: number of
-               artifacts (100000; deletion: 5000; harbor-import: 2000; production: 400; undo: 10000)
-  --rows N     for tidb: rows of the large table (1000000); the other, and tidb-log's, has a tenth
+  --artifacts N  for backup, scale and production: number of artifacts (100000; production: 400)
+  --rows N     for tidb: rows of the large table (1000000); the other has a tenth
   --json FILE  write the results as JSON
   --plot FILE  plot the ratios as SVG
 
@@ -260,8 +212,6 @@ function readArguments() {
         stores: { type: "string", default: "150" },
         layer: { type: "string" },
         rate: { type: "string" },
-        images: { type: "string", default: "1000" },
-        "image-size": { type: "string", default: "1024" },
         artifacts: { type: "string" },
         rows: { type: "string", default: "1000000" },
         json: { type: "string" },
@@ -280,9 +230,7 @@ const name = positionals[0] ?? "";
 const bench = benches[name];
 const rounds = Number(values.rounds ?? { production: 1, lazy: 1, growth: 2 }[name] ?? 3);
 const swarm = {
-  nodes: Number(
-    values.nodes ?? { lazy: 4, "p2p-files": 8, "p2p-fleet": 5_000, "p2p-rollout": 4 }[name] ?? 16,
-  ),
+  nodes: Number(values.nodes ?? { lazy: 4, "p2p-fleet": 5_000, "p2p-rollout": 4 }[name] ?? 16),
   bytes:
     name === "p2p-large"
       ? Number(values.size ?? 1024) * 2 ** 20
@@ -296,15 +244,7 @@ const kvData = {
 };
 const regions = Number(values.regions ?? (name === "kv-pd" ? 1_000_000 : 20_000));
 const stores = Number(values.stores);
-const replication = {
-  smallImages: Number(values.images),
-  largeImageMiB: Number(values["image-size"]),
-};
-const artifacts = Number(
-  values.artifacts ??
-    { deletion: 5_000, "harbor-import": 2_000, production: 400, undo: 10_000 }[name] ??
-    100_000,
-);
+const artifacts = Number(values.artifacts ?? (name === "production" ? 400 : 100_000));
 const tableRows = Number(values.rows);
 const warmUpSeconds = Number(
   values["warm-up"] ?? (name === "production" || name === "kv-watch" ? 6 : warmUpSecondsDefault),
@@ -321,7 +261,6 @@ const counts = [
   seconds,
   ...Object.values(kvData),
   ...Object.values(swarm),
-  ...Object.values(replication),
 ];
 const isSound = counts.every((each) => Number.isInteger(each) && each >= 1);
 const isLayerMisused =
@@ -361,7 +300,6 @@ try {
     stores,
     trafficSeconds: Number(values.seconds ?? 30),
     swarm,
-    replication,
     production,
   });
   console.log(renderTable(rows));

@@ -48,7 +48,6 @@ export interface BenchOptions {
   /** How long those stores report traffic. */
   readonly trafficSeconds: number;
   readonly swarm: SwarmOptions;
-  readonly replication: ReplicationOptions;
   readonly production: ProductionOptions;
 }
 
@@ -58,12 +57,6 @@ export interface ProductionOptions {
   readonly seconds: number;
   /** Only counts the requests of one client, and prints their kinds. */
   readonly isQuick: boolean;
-}
-
-/** Options of the replication benchmark. */
-export interface ReplicationOptions {
-  readonly smallImages: number;
-  readonly largeImageMiB: number;
 }
 
 /** Options of the P2P benchmark. */

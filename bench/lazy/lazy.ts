@@ -1,6 +1,9 @@
 // Starts a container from a large image on several nodes at once: lazily through agents, lazily from
 // the registry, and after a full pull through agents. The registry converts the image once. Every
 // round has new nodes and agents, and a supernode that has recorded no start.
+//
+// All nodes share the machine's cores. On two, CPU time limits every start, the full pull most of all.
+// The CPU time of ctr-remote leaves out containerd, which stores its layers.
 
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";

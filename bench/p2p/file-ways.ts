@@ -1,4 +1,4 @@
-// Ways to distribute a file from a web server: dfget through each node's agent, and curl. The
+// Distributes a file from a web server with dfget, through each node's agent. The
 // supernode runs on the server's host, so that host's link carries all that leaves the source.
 
 import { basename, dirname, join } from "node:path";
@@ -100,22 +100,6 @@ export function withDfget(sharing: FileSharing): Way {
     },
   };
 }
-
-export const directDownload: Way = {
-  name: "curl",
-  missing: direct.missing,
-  async prepare(scene) {
-    await startFileServer(scene);
-    return {
-      async fetch(node) {
-        const output = outputOf(scene, node, scene.blob);
-        const args = ["-sS", "--fail", "--output", output, urlOf(scene, scene.blob)];
-        await node.launch("curl", args).succeeded();
-        return output;
-      },
-    };
-  },
-};
 
 async function startFileServer({ star: { origin }, blob, warmUps, start }: Scene): Promise<void> {
   const program = fileURLToPath(new URL("file-server.js", import.meta.url));

@@ -151,11 +151,7 @@ interface Group {
 }
 
 /** Runs each round on every server before starting the next round. */
-export async function compare(
-  work: Work,
-  servers: Running[],
-  options: BenchOptions,
-): Promise<Row[]> {
+async function compare(work: Work, servers: Running[], options: BenchOptions): Promise<Row[]> {
   const [ours, ...peers] = servers as [Running, ...Running[]];
   const seen = new Map<string, Record<string, number>[]>(servers.map((each) => [each.name, []]));
   const runRound = async (server: Running, round: number) => {

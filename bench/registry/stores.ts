@@ -1,5 +1,6 @@
 // One registry on each kind of metadata store, and the workloads that compare them. All of them
-// keep their blobs in files, so that only the metadata store differs.
+// keep their blobs in files, so that only the metadata store differs. All processes share one
+// machine, so a shared store has less CPU time than on its own machines, but no network delay.
 
 import { randomUUID } from "node:crypto";
 import { join } from "node:path";

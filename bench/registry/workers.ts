@@ -1,5 +1,7 @@
 // One registry with one worker and one with two, each on its own PostgreSQL database, and the
-// workloads that compare them. Blobs are in files.
+// workloads that compare them. Blobs are in files. The second worker gains nothing without a core
+// of its own, beside those of PostgreSQL and the load generator. Pushes show the cost of relaying them
+// to the main process.
 
 import { join } from "node:path";
 import { postgresMissing, startPostgres } from "@sampan/kv/postgres/testing";

@@ -4,6 +4,8 @@
 // The figures leave out what is due only later: the delete phase of garbage collection, and the expiry of
 // the bin's entries. They include a registry's idle CPU time during the other's turns.
 
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { previousVersion } from "#clients/swarm/released";
@@ -25,10 +27,8 @@ const clientsCount = 8;
 const settleMs = 3_000;
 const idleSeconds = 60;
 
-export async function compareWriteCost(
-  directory: string,
-  { rounds, warmUp }: BenchOptions,
-): Promise<Row[]> {
+export async function benchWriteCost({ rounds, warmUp }: BenchOptions): Promise<Row[]> {
+  const directory = mkdtempSync(join(tmpdir(), "sampan-bench-"));
   const servers: Running[] = [];
   const measured = new Map<string, number[][]>();
 
@@ -103,6 +103,7 @@ export async function compareWriteCost(
     }
   } finally {
     await Promise.all(servers.map((server) => server.stop()));
+    rmSync(directory, { recursive: true, force: true });
   }
   return [...measured].map(([work, all]) => {
     const figuresOf = (at: number) => all.map((figures) => figures[at] ?? Number.NaN);

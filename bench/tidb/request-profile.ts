@@ -1,4 +1,6 @@
 // Profiles sysbench's read-write transaction by request type, by running each kind of statement alone.
+// Requests share threads, frames and syncs, so their CPU time cannot be read off one by one. The prices are
+// estimates: requests of one type batch better than a mix, so compare their sum with the measured whole.
 
 import { costsByRequest, type Sample, type Step } from "./request-costs.ts";
 import { type Figures, type Side, storeOf } from "./side.ts";

@@ -1,5 +1,8 @@
 // Compares TiDB on a standalone Sampan node with TiDB on TiKV, on an earlier release, and on unistore, which
 // runs inside TiDB's process. workloads.ts has the workloads.
+//
+// Unistore needs no network hop and does not sync its writes. On two cores, TiDB alone spends more CPU time
+// on a remote store than TiDB and unistore spend together, so no store behind a socket can match it there.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,5 +1,5 @@
 // Counts what pushes and deletions ask of the store, in a project without policies. Each commit is one
-// sync. If a count must rise, check its cost with `npm run bench -- undo --only cost`.
+// sync. If a count must rise, check its cost with `npm run bench -- write-cost`.
 
 import assert from "node:assert/strict";
 import { setMaxListeners } from "node:events";

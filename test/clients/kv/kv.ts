@@ -135,7 +135,7 @@ async function checksOf(
   }));
 }
 
-/** Runs only a few operations. `npm run bench -- kv-ycsb` measures performance. */
+/** Runs only a few operations. */
 async function prepareYcsb(bench: Bench): Promise<readonly Check[]> {
   const size = { rows: 500, operations: 500, threads: 8 };
   const checks: Check[] = [];
@@ -147,7 +147,7 @@ async function prepareYcsb(bench: Bench): Promise<readonly Check[]> {
     for (const workload of ycsbWorkloads) {
       checks.push({
         name: `runs workload ${workload.toUpperCase()} (${keys})`,
-        run: async () => void (await runYcsb({ ...what, workload })),
+        run: () => runYcsb({ ...what, workload }),
       });
     }
   }

@@ -29,15 +29,10 @@ export interface YcsbRun {
   readonly threads: number;
 }
 
-export interface YcsbFigures {
-  readonly operationsPerSecond: number;
-  readonly p99Ms: number;
-}
-
 const timeoutMs = 600_000;
 
 /** Throws with the program's error if any operation fails. */
-export async function runYcsb(what: YcsbRun): Promise<YcsbFigures> {
+export async function runYcsb(what: YcsbRun): Promise<void> {
   const { program, pd, kind, workload, rows, operations, threads } = what;
   const args = [kind, workload, ...[rows, operations, threads].map(String)];
   const said = await run(program, args, { environment: { KV_PD: pd }, timeoutMs });
@@ -48,9 +43,4 @@ export async function runYcsb(what: YcsbRun): Promise<YcsbFigures> {
     const why = lines.find((line) => line.includes(" failed: ")) ?? lines[0] ?? "";
     throw new Error(`${failed["Count"]} × ${failed["Operation"]}: ${why.slice(0, 800)}`);
   }
-  const total = measured.find((each) => each["Operation"] === "TOTAL");
-  return {
-    operationsPerSecond: Number(total?.["OPS"]),
-    p99Ms: Number(total?.["99th(us)"]) / 1_000,
-  };
 }
