@@ -1,26 +1,18 @@
 // Runs `sampan preheat`: starts a job through the supernode's job API and follows it to its end.
 
-import { errorMessage, IoError } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
 import { createNodeEnv } from "@sampan/env/node";
-import { formatBytes, tryParseJsonObject } from "@sampan/env/parse";
-import { createHttpClient, type HttpClient } from "@sampan/oci/remote";
+import { formatBytes } from "@sampan/env/parse";
 import { CommandFailure } from "../failure.ts";
 import { printable, printJson, printTable } from "../output.ts";
 import type { Terminal } from "../terminal.ts";
-import { explained, readCa } from "./connection.ts";
+import { openJobPort, type SupernodeAccess } from "./job-port.ts";
 import { type JobOptions, jobArgs } from "./preheat-args.ts";
 
 export interface PreheatOptions extends JobOptions {
   readonly caFile?: string;
   readonly quiet?: boolean;
   readonly json?: boolean;
-}
-
-export interface SupernodeAccess {
-  readonly url: string;
-  readonly token: string;
-  readonly isLocal: boolean;
 }
 
 /** The displayed fields of `PreheatStatus` in @sampan/p2p/supernode. */
@@ -45,8 +37,7 @@ interface Job {
 const pollMs = 500;
 /** The interval between progress lines if standard error is not a terminal. */
 const logEveryMs = 10_000;
-const stallMs = 30_000;
-const responseBytesMax = 64 * 1024 * 1024;
+const jobsPath = "/oapi/v1/jobs";
 const nodeIdColumns = 12;
 const plainHttpRemedy = "; for a registry without TLS, start the supernode with --plain-http HOST";
 
@@ -56,9 +47,8 @@ export async function runPreheat(
   options: PreheatOptions,
 ): Promise<void> {
   const args = await jobArgs(terminal, target, options);
-  const ca = options.caFile === undefined ? {} : { ca: await readCa(options.caFile) };
   const env = createNodeEnv({ service: "cli", log: { level: "error", format: "pretty" } });
-  const http = createHttpClient(env, { stallMs, connectionsMax: 1, ...ca });
+  const port = await openJobPort(env, access, { action: "preheat", caFile: options.caFile });
   const signal = terminal.stopSignal(null);
   const columns = options.quiet === true ? null : terminal.errorColumns();
   const redraw = (line: string): void => {
@@ -67,7 +57,8 @@ export async function runPreheat(
   };
   let job: Job;
   try {
-    job = await call(http, access, { method: "POST", path: "", body: { type: "preheat", args } });
+    const body = { type: "preheat", args };
+    job = await port.call<Job>({ method: "POST", path: jobsPath, body }, "preheat");
     let loggedAt = env.clock.monotonic();
     while (job.state === "pending" || job.state === "running") {
       redraw(progressOf(job));
@@ -77,11 +68,11 @@ export async function runPreheat(
         loggedAt = env.clock.monotonic();
       }
       const method = (await sleepUnlessAborted(env.clock, pollMs, signal)) ? "GET" : "DELETE";
-      job = await call(http, access, { method, path: `/${job.id}` });
+      job = await port.call<Job>({ method, path: `${jobsPath}/${job.id}` }, "preheat");
     }
   } finally {
     redraw("");
-    http.close();
+    port.close();
   }
   if (options.json === true) printJson(terminal, job);
   else printResult(terminal, job);
@@ -117,45 +108,4 @@ function printResult(terminal: Terminal, { nodes, pull, startup, state, subject 
   const loaded = nodes.filter((node) => node.state === "succeeded").length;
   const what = `${pull ? "and pulled " : ""}${startup ? "the start of " : ""}${subject}`;
   terminal.out(`preheated ${what} on ${loaded} of ${nodes.length} nodes\n`);
-}
-
-interface Call {
-  readonly method: "GET" | "POST" | "DELETE";
-  readonly path: string;
-  readonly body?: object;
-}
-
-async function call(http: HttpClient, access: SupernodeAccess, request: Call): Promise<Job> {
-  const { body, method, path } = request;
-  const url = new URL(`${access.url.replace(/\/+$/, "")}/oapi/v1/jobs${path}`);
-  const content = Buffer.from(JSON.stringify(body ?? {}));
-  const open = async function* (): AsyncGenerator<Uint8Array> {
-    yield content;
-  };
-  try {
-    const response = await http.send({
-      method,
-      url,
-      headers: { authorization: `Bearer ${access.token}`, "content-type": "application/json" },
-      ...(body === undefined ? {} : { body: { bytes: content.length, open } }),
-      repeatable: method !== "POST",
-    });
-    const reply = parseReply(await response.bytes(responseBytesMax));
-    if (response.status === 200 && reply?.preheat !== undefined) return reply.preheat;
-    const other = `${url.origin} returned ${response.status}; is this a supernode's preheat port?`;
-    const exitCode = response.status === 422 ? 2 : 1;
-    throw new CommandFailure(
-      `cannot preheat: ${printable(String(reply?.message ?? other))}`,
-      exitCode,
-    );
-  } catch (error) {
-    if (!access.isLocal || !(error instanceof IoError)) throw explained(error, "an http:// URL");
-    throw new CommandFailure(
-      `cannot reach the local supernode; is it running? ${errorMessage(error)}`,
-    );
-  }
-}
-
-function parseReply(bytes: Uint8Array): { preheat?: Job; message?: unknown } | null {
-  return tryParseJsonObject(Buffer.from(bytes).toString());
 }

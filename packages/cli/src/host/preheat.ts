@@ -1,24 +1,14 @@
-// `sampan preheat`: its options, and the choice between a local and a remote supernode.
+// `sampan preheat`: its options.
 
 import { parseDuration } from "@sampan/env/parse";
-import { readLocalAccess, type SettingsTable, settings } from "@sampan/server/config";
 import { type Command, Option } from "commander";
-import type { PreheatOptions, SupernodeAccess } from "../artifact/preheat.ts";
-import { CommandFailure } from "../failure.ts";
-import { expectParsed, invalidValue, rejectUnused } from "../input.ts";
+import type { PreheatOptions } from "../artifact/preheat.ts";
+import { expectParsed, invalidValue } from "../input.ts";
 import { parsePreheatScope } from "../preheat-scope.ts";
-import { rejectSecretFlag } from "../secret-flag.ts";
-import { readSecret } from "../secret-source.ts";
 import type { Terminal } from "../terminal.ts";
-import { dataPath } from "./data-path.ts";
-import { addBriefSettings, resolveSettings, type SettingsOptions } from "./settings-options.ts";
+import { addSupernodeOptions, findSupernode, type SupernodeOptions } from "./preheat-port.ts";
 
-type Options = SettingsOptions &
-  PreheatOptions & { readonly supernode?: string; readonly tokenFile?: string };
-
-const preheatSettings = {
-  data: { ...settings.data, description: "The local supernode's data directory." },
-} satisfies SettingsTable;
+type Options = SupernodeOptions & PreheatOptions;
 
 export function addPreheat(program: Command, terminal: Terminal): void {
   const collect = (value: string, earlier: string[] = []): string[] => [...earlier, value];
@@ -42,10 +32,8 @@ export function addPreheat(program: Command, terminal: Terminal): void {
     .option("--creds-stdin", "read USER:PASSWORD from standard input")
     .option("-H, --header <HEADER>", "request header, as 'NAME: VALUE'", collect)
     .option("--filtered-query-param <NAME>", "query parameter to ignore in a URL", collect)
-    .option("--timeout <DURATION>", "fail after this long [default: 1h]", parseTimeout)
-    .option("--supernode <URL>", "URL of a remote supernode's preheat port", parseSupernode)
-    .option("--token-file <FILE>", "file with the remote supernode's preheat token")
-    .option("--ca-file <FILE>", "CA certificate of the remote supernode")
+    .option("--timeout <DURATION>", "fail after this long [default: 1h]", parseTimeout);
+  addSupernodeOptions(preheat)
     .option("-q, --quiet", "show no progress")
     .option("--json", "print JSON")
     .action(async (target: string, options: Options) => {
@@ -53,8 +41,6 @@ export function addPreheat(program: Command, terminal: Terminal): void {
       const { runPreheat } = await import("../artifact/preheat.ts");
       await runPreheat(terminal, { target, access }, options);
     });
-  rejectSecretFlag(preheat, "--token", "in SAMPAN_PREHEAT_TOKEN or with --token-file");
-  addBriefSettings(preheat, preheatSettings);
   preheat.addHelpText("after", notes);
 }
 
@@ -74,33 +60,4 @@ function parseTimeout(text: string): number {
   const ms = expectParsed(text, parseDuration(text, { bareUnit: "s" }), expected);
   if (ms === 0) throw invalidValue(text, "is zero", expected);
   return ms;
-}
-
-function parseSupernode(text: string): string {
-  if (/^https?:\/\//i.test(text.trim()) && URL.canParse(text)) return text.trim();
-  throw invalidValue(text, "is not an http or https URL", "a URL such as https://s1:8003");
-}
-
-async function findSupernode(terminal: Terminal, options: Options): Promise<SupernodeAccess> {
-  const { caFile, config, data, supernode: url, tokenFile } = options;
-  if (url === undefined) {
-    rejectUnused({ "--token-file": tokenFile, "--ca-file": caFile }, "without --supernode");
-    const resolved = await resolveSettings(terminal, options);
-    const local = await readLocalAccess(dataPath(resolved.config.data, terminal.environment).path);
-    if (!local.ok) throw new CommandFailure(local.error);
-    return { ...local.value, isLocal: true };
-  }
-  rejectUnused({ "--data": data, "--config": config }, "with --supernode");
-  const { environment } = terminal;
-  const given = await readSecret({
-    noun: "preheat token",
-    // The flag takes precedence over both variables.
-    text: tokenFile === undefined ? environment["SAMPAN_PREHEAT_TOKEN"] : undefined,
-    origin: "SAMPAN_PREHEAT_TOKEN",
-    path: tokenFile ?? environment["SAMPAN_PREHEAT_TOKEN_FILE"],
-  });
-  const token = given?.trim() ?? "";
-  if (/^[\x20-\x7e]+$/.test(token)) return { url, token, isLocal: false };
-  const remedy = "set SAMPAN_PREHEAT_TOKEN or --token-file";
-  throw new CommandFailure(`--supernode needs a token of one ASCII line; ${remedy}`, 2);
 }

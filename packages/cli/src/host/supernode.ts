@@ -12,6 +12,7 @@ import { commandToJoin, programName } from "../program-name.ts";
 import type { Terminal } from "../terminal.ts";
 import { dataPath } from "./data-path.ts";
 import { addBriefSettings, resolveSettings, type SettingsOptions } from "./settings-options.ts";
+import { addSupernodeBlocks } from "./supernode-blocks.ts";
 
 export function addSupernode(program: Command, terminal: Terminal): void {
   const supernode = program
@@ -55,6 +56,7 @@ export function addSupernode(program: Command, terminal: Terminal): void {
     )
     .action((directory: string, options: KeysOptions) => writeKeys(terminal, directory, options));
   addCache(supernode, terminal, "supernode");
+  addSupernodeBlocks(supernode, terminal);
 }
 
 const steps = `
