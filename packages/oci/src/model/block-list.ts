@@ -5,11 +5,11 @@ import { type Digest, parseDigest } from "./digest.ts";
 import { err, ok, type Result } from "./result.ts";
 
 export const blockListLimits = {
-  entriesMax: 2_000,
+  entriesMax: 3_000,
   /** The manifests and blobs of one entry, beside its own digest. */
   entryDigestsMax: 1_280,
   /** The same for a whole list. */
-  digestsMax: 100_000,
+  digestsMax: 150_000,
   prefixesMax: 256,
   /** Applies to the name of the registry, and to a prefix. */
   nameBytesMax: 255,

@@ -96,18 +96,20 @@ export { findLocations, locationOwners } from "./blobs/locations.ts";
 export { heldBlobs } from "./blobs/manifest-blobs.ts";
 export { availableBlobs, trackOptionalBlobs } from "./blobs/optional-blobs.ts";
 export { mayHoldProgram } from "./blobs/programs.ts";
+export type { BlockChange } from "./blocks/audit.store.ts";
 export {
   addBlock,
-  type BlockChange,
   type BlockRefusal,
   changeBlocks,
   liftBlock,
   mergeDigests,
   reasonOf,
-  whyFull,
 } from "./blocks/changes.store.ts";
-export { findBlockTarget } from "./blocks/contents.store.ts";
+export { conceal, isConcealed, preferPlain } from "./blocks/concealment.core.ts";
+export { findBlockTarget, reveal } from "./blocks/contents.store.ts";
 export { createBlockGate, reasonToRefuse } from "./blocks/gate.ts";
+export { appliesIn } from "./blocks/scopes.core.ts";
+export { BlockShares } from "./blocks/shares.core.ts";
 export {
   type Block,
   type BlockScope,

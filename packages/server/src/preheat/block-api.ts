@@ -19,7 +19,7 @@ export interface BlockApiDeps {
   readonly mayLift: boolean;
 }
 
-const listBytesMax = 32 * 1024 * 1024;
+const listBytesMax = 48 * 1024 * 1024;
 const refusal =
   "it refuses blocks; give it and the registry the same `--control-token-file FILE`, or start it " +
   "with `--preheat-manages-nodes`";
@@ -35,7 +35,8 @@ export async function routeBlocks(
     if (method !== "DELETE") return wrongMethod("DELETE");
     if (!mayLift) return failure(403, "the supernode runs without --preheat-manages-nodes");
     const list = blocks.lists.find(id);
-    if (list === undefined) return failure(404, "no list has this ID; GET /blocks shows them");
+    if (list === undefined)
+      return failure(404, "no list has this ID; `sampan supernode blocks` shows them");
     return publish(blocks, { ...list, version: list.version + 1, entries: [] });
   }
   if (method === "GET") {

@@ -67,7 +67,7 @@ export const blockPageSchema = {
           created: { type: "integer", minimum: 0, maximum: 8e15 },
           hops: { type: "integer", minimum: 0, maximum: 255 },
           manifests: { type: "array", maxItems: 1_280, items: digest },
-          /** The sender knows the image only from other projects. */
+          /** The sender does not know the image from this project. The digests may be concealed. */
           foreign: { type: "boolean" },
         },
       },

@@ -3,28 +3,20 @@
 import { type Env, err, ok, type Result } from "@sampan/env";
 import type { Transaction } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import { type Actor, blockReasonCharsMax, createOutbox } from "../../base/index.ts";
+import { type Actor, blockReasonCharsMax } from "../../base/index.ts";
+import { auditChanges, type BlockChange } from "./audit.store.ts";
 import type { BlockTarget } from "./contents.store.ts";
+import { BlockShares } from "./shares.core.ts";
 import {
   type Block,
   blockDigestsMax,
   blocks,
-  blocksMax,
   blocksOrigin,
   blocksRevision,
   holdersMax,
   listBlocks,
-  listDigestsMax,
   undoneBlocks,
 } from "./tables.store.ts";
-
-export interface BlockChange {
-  /** One with no scopes left is deleted, if it is from another registry. */
-  readonly block: Block;
-  /** Without it, the audit log has no entry. */
-  readonly operation?: "create" | "update" | "delete";
-  readonly details?: string;
-}
 
 export interface BlockRefusal {
   readonly code: "precondition" | "not-found";
@@ -43,49 +35,20 @@ export function reasonOf(text: string): string {
 const isLifted = ({ block, operation }: BlockChange): boolean =>
   block.source === "" ? operation === "delete" : !block.scopes?.length;
 
-const weightOf = ({ manifests, blobs, holders = [], scopes = [] }: Block): number =>
-  1 + manifests.length + blobs.length + holders.length + scopes.length;
-
-/**
- * Returns why the list has no room for the changes, or null. The blocks of other registries have their own
- * half, so that they cannot keep an administrator from blocking an image.
- */
-export function whyFull(list: readonly Block[], changes: readonly BlockChange[]): string | null {
-  const isOwn = changes[0]?.block.source === "";
-  const keyOf = ({ source, digest }: Block): string => `${source} ${digest}`;
-  const before = list.filter(({ source }) => (source === "") === isOwn);
-  const after = new Map(before.map((block) => [keyOf(block), block]));
-  for (const change of changes) {
-    if (isLifted(change)) after.delete(keyOf(change.block));
-    else after.set(keyOf(change.block), change.block);
-  }
-  const total = (all: Iterable<Block>): number =>
-    [...all].reduce((sum, each) => sum + weightOf(each), 0);
-  const kind = isOwn ? "blocks" : "blocks from other registries";
-  if (after.size > Math.max(blocksMax / 2, before.length))
-    return `the registry has ${blocksMax / 2} ${kind}`;
-  const isHeavy = total(after.values()) > Math.max(listDigestsMax / 2, total(before));
-  return isHeavy ? `the ${kind} would have over ${listDigestsMax / 2} manifests and blobs` : null;
-}
-
 /** Checks no limit. */
 export async function changeBlocks(
   { random }: Env,
   transaction: Transaction,
   changes: readonly BlockChange[],
-  { actor, nowMs }: Actor,
+  by: Actor,
 ): Promise<void> {
   if (changes.length === 0) return;
-  const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
   for (const change of changes) {
     const { source, digest, ...record } = change.block;
     if (isLifted(change)) blocks.delete(transaction, { source, digest });
     else blocks.put(transaction, { source, digest }, record);
-    const { operation, details = record.reason } = change;
-    if (operation === undefined) continue;
-    const name = record.image === "" ? digest : `${record.image}@${digest}`;
-    outbox.add({ type: "managed", resource: "block", operation, name, details, project: null });
   }
+  await auditChanges(transaction, changes, by);
   blocksRevision.put(transaction, null, { revision: random.uuid() });
   if ((await blocksOrigin.get(transaction, null)) === null)
     blocksOrigin.put(transaction, null, { id: random.uuid() });
@@ -110,22 +73,15 @@ export async function addBlock(
     createdMs: before?.createdMs || by.nowMs,
     manifests,
     blobs: mergeDigests(before?.blobs, target.blobs, blockDigestsMax - manifests.length),
-    holders: mergeHolders(before, target.holders),
+    holders: [...new Set([...(before?.holders ?? []), ...target.holders])].slice(0, holdersMax),
   };
   const changes = [{ block, operation: before ? "update" : "create" }] as const;
-  const full = whyFull(list, changes);
+  const full = new BlockShares(list).take(block);
   if (full !== null)
     return err({ code: "precondition", message: `cannot block ${digest}: ${full}; remove some` });
   undoneBlocks.delete(transaction, digest);
   await changeBlocks(env, transaction, changes, by);
   return ok(block);
-}
-
-/** A block that has gone to every project stays so, or the replicas of the others would lift it. */
-function mergeHolders(before: Block | undefined, more: readonly string[]): string[] | undefined {
-  if (before !== undefined && before.holders === undefined) return undefined;
-  const all = [...new Set([...(before?.holders ?? []), ...more])];
-  return all.length > 0 && all.length < holdersMax ? all : undefined;
 }
 
 export function mergeDigests(

@@ -5,8 +5,10 @@ import { type Env, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import { isReadOnly, type Loop, loop, runTransaction, withSnapshot } from "../../base/index.ts";
 import { manifestOutlines } from "../manifests/content-records.ts";
-import { changeBlocks, whyFull } from "./changes.store.ts";
+import { changeBlocks } from "./changes.store.ts";
+import { isConcealed } from "./concealment.core.ts";
 import { findContents } from "./contents.store.ts";
+import { BlockShares } from "./shares.core.ts";
 import { type Block, findBlock, listBlocks, readBlocksRevision } from "./tables.store.ts";
 
 const everyMs = 5_000;
@@ -22,9 +24,9 @@ export function createBlockCompletion(env: Env, { store }: { readonly store: Sto
     await runTransaction(store, async (transaction) => {
       const current = await findBlock(transaction, stored);
       if (JSON.stringify(current) !== JSON.stringify(stored)) return ok(null);
-      const changes = [{ block: { ...stored, ...found } }];
-      if (whyFull(await listBlocks(transaction), changes) === null)
-        await changeBlocks(env, transaction, changes, { actor: "", nowMs: env.clock.now() });
+      const block = { ...stored, ...found };
+      if (new BlockShares(await listBlocks(transaction)).take(block) === null)
+        await changeBlocks(env, transaction, [{ block }], { actor: "", nowMs: env.clock.now() });
       return ok(null);
     });
   }
@@ -41,7 +43,10 @@ export function createBlockCompletion(env: Env, { store }: { readonly store: Sto
       if (revision === "" || isChecked || (await isReadOnly(store))) return;
       const stored = await withSnapshot(store, async (reader) => {
         const lacking = (await listBlocks(reader)).filter(({ blobs }) => blobs.length === 0);
-        return manifestOutlines.existing(reader, lacking, ({ digest }) => digest);
+        return manifestOutlines.existing(reader, lacking, ({ digest, manifests }) =>
+          // The digests that this registry has recognized come first.
+          isConcealed(digest) ? (manifests[0] ?? digest) : digest,
+        );
       });
       for (const block of stored) if (!signal.aborted) await complete(block);
       checked = { revision, untilMs: nowMs + againMs };

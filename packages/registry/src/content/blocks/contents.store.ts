@@ -10,7 +10,7 @@ import {
   type RepositoryName,
   type Tag,
 } from "@sampan/oci/model";
-import { findProject, findProjectById, projectOf } from "../../base/index.ts";
+import { findProject, findProjectById, oneSnapshot, projectOf } from "../../base/index.ts";
 import { manifestOutlines } from "../manifests/content-records.ts";
 import { copyOrigins, lazyCopies } from "../manifests/lazy-copies.ts";
 import { statManifest } from "../manifests/manifests.ts";
@@ -19,6 +19,7 @@ import { resolveLazyTag } from "../tags/lazy-tags.ts";
 import { holderOf } from "../trash/entries/keys.store.ts";
 import { listedEntries } from "../trash/entries/records.store.ts";
 import { findNewestEntry } from "../trash/entries/search.store.ts";
+import { boundsOf, conceal } from "./concealment.core.ts";
 import { appliesIn } from "./scopes.core.ts";
 import { type Block, blockDigestsMax, holdersMax } from "./tables.store.ts";
 
@@ -54,13 +55,42 @@ async function listHolders(reader: Reader, digests: readonly Digest[]): Promise<
   const names = new Set<string>();
   for (const name of new Set(rows.flat().map(({ repository }) => repository))) {
     if (names.size === holdersMax) break;
-    const deleted = holderOf(name);
-    const entry = deleted && (await listedEntries.readable.get(reader, deleted));
-    const project = entry && (await findProjectById(reader, entry.projectId));
-    if (deleted === null) names.add(name);
-    else if (entry && project) names.add(`${project.name}/${entry.path}`);
+    const holder = await originalName(reader, name);
+    if (holder !== null) names.add(holder);
   }
   return [...names];
+}
+
+/** For an entry of the recycle bin, returns the repository from which it was deleted. */
+async function originalName(reader: Reader, name: RepositoryName): Promise<string | null> {
+  const deleted = holderOf(name);
+  if (deleted === null) return name;
+  const entry = await listedEntries.readable.get(reader, deleted);
+  const project = entry && (await findProjectById(reader, entry.projectId));
+  return entry && project ? `${project.name}/${entry.path}` : null;
+}
+
+/** Returns the digest behind a concealed one, if a repository in the scope or its recycle bin has it. */
+export async function reveal(
+  reader: Reader,
+  concealed: Digest,
+  isInScope: (repository: string) => boolean,
+): Promise<Digest | null> {
+  const [lowest, highest] = boundsOf(concealed);
+  const range = { start: manifestOutlines.key(lowest), end: manifestOutlines.key(highest) };
+  const [read, pages] = [oneSnapshot(reader), { limit: 1_000 }];
+  for await (const candidates of manifestOutlines.idPages(read, range, pages)) {
+    const digest = candidates.find((each) => conceal(each) === concealed);
+    if (digest === undefined) continue;
+    const references = referenceRows.range({ digest, kind: "content" });
+    for await (const rows of referenceRows.idPages(read, references, pages)) {
+      for (const { repository } of rows) {
+        const holder = await originalName(reader, repository);
+        if (holder !== null && isInScope(holder)) return digest;
+      }
+    }
+  }
+  return null;
 }
 
 function someOf(names: ReadonlySet<string>): string {

@@ -10,6 +10,7 @@ import { withSnapshot } from "../../base/index.ts";
 import { isComparing, type PullDenial } from "../distribution/pull-policy.ts";
 import { type Call, headerOf, isProbe } from "../distribution/request.ts";
 import type { ManifestStat } from "../manifests/manifests.ts";
+import { conceal, isConcealed } from "./concealment.core.ts";
 import { appliesIn, isKnownIn } from "./scopes.core.ts";
 import { type Block, listBlocks, readBlocks, readBlocksRevision } from "./tables.store.ts";
 
@@ -35,15 +36,23 @@ export interface BlockGateDeps {
   readonly auth: Pick<Auth, "changes" | "may" | "personOf" | "scannedRepository">;
 }
 
-type Index = ReadonlyMap<Digest, readonly Block[]>;
+interface Index {
+  readonly plain: ReadonlyMap<Digest, readonly Block[]>;
+  readonly concealed: ReadonlyMap<Digest, readonly Block[]>;
+}
 
 function indexOf(list: readonly Block[]): Index {
-  const index = new Map<Digest, Block[]>();
+  const [plain, concealed] = [new Map<Digest, Block[]>(), new Map<Digest, Block[]>()];
   for (const block of list) {
     for (const digest of [block.digest, ...block.manifests])
-      index.getOrInsert(digest, []).push(block);
+      (isConcealed(digest) ? concealed : plain).getOrInsert(digest, []).push(block);
   }
-  return index;
+  return { plain, concealed };
+}
+
+function blocksOf({ plain, concealed }: Index, digest: Digest): readonly Block[] {
+  const found = plain.get(digest) ?? [];
+  return concealed.size === 0 ? found : [...found, ...(concealed.get(conceal(digest)) ?? [])];
 }
 
 /** An eStargz copy stands for its original. The text names no repository, which may be private. */
@@ -53,12 +62,13 @@ function reasonIn(
   { digest, origin, lazyTag, mediaType }: Pulled,
 ): string | null {
   const original = lazyTag?.original ?? origin?.original;
-  const found = [...(index.get(digest) ?? []), ...((original && index.get(original)) || [])];
+  const found = [...blocksOf(index, digest), ...(original ? blocksOf(index, original) : [])];
   const block = found.find((each) => appliesIn(each, repository));
   if (block === undefined) return null;
   // Anyone can name a digest under any repository.
   if (mediaType === undefined && !isKnownIn(block, repository)) return "the image is blocked";
-  const part = block.digest === digest ? "" : ` as a part or a copy of ${block.digest}`;
+  const isUnnamed = block.digest === digest || isConcealed(block.digest);
+  const part = isUnnamed ? "" : ` as a part or a copy of ${block.digest}`;
   return `the image is blocked${part}: ${block.reason}`;
 }
 
@@ -118,7 +128,8 @@ export function createBlockGate(
       return reading;
     },
     check({ isLocal }, call, pulled) {
-      const reason = known.index.size === 0 ? null : reasonIn(known.index, call.repository, pulled);
+      const isEmpty = known.index.plain.size + known.index.concealed.size === 0;
+      const reason = isEmpty ? null : reasonIn(known.index, call.repository, pulled);
       // Replication compares local tags by HEAD, but must not send the image elsewhere.
       if (reason === null || (isLocal && call.request.method === "HEAD")) return null;
       return mayExamine(call).then((isAllowed) => {

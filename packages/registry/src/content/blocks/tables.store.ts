@@ -13,14 +13,10 @@ import {
   text,
 } from "../../base/index.ts";
 
-/** Half of this and of `listDigestsMax` is reserved for the registry's own blocks. */
-export const blocksMax: number = blockListLimits.entriesMax;
 /** The manifests and blobs of one block. Blobs beyond it are left out. */
 export const blockDigestsMax: number = blockListLimits.entryDigestsMax;
-/** The manifests and blobs of all blocks, which every process keeps in memory. */
-export const listDigestsMax: number = blockListLimits.digestsMax;
 
-/** With this many repositories, a block counts as concerning every project. */
+/** A block records this many repositories. The readers of further ones get it concealed. */
 export const holdersMax = 100;
 
 export interface BlockId {
@@ -55,7 +51,7 @@ export interface BlockRecord {
   readonly blobs: readonly Digest[];
   /**
    * The repositories that had a refused manifest when the block was made, or that the request named. Their
-   * users may see the block. Absent if that is unknown, and for a block from another registry.
+   * users may see its digests and its reason. Absent for a block from another registry.
    */
   readonly holders?: readonly string[] | undefined;
   /** Only a block from another registry has them. */
@@ -148,6 +144,22 @@ export const undoneBlocks: Table<Digest, UndoneBlock> = table({
   key: digest,
   value: json<UndoneBlock>(),
   name: "the undone block of",
+  ifDamaged: "absent",
+  repair: "delete",
+});
+
+interface LoggedChanges {
+  /** Counted from 1970. */
+  readonly hour: number;
+  readonly counts: readonly (readonly [source: string, entries: number])[];
+}
+
+/** How many entries each other registry has caused in the audit log. */
+export const loggedChanges: Table<null, LoggedChanges> = table({
+  prefix: ["blocks", 5],
+  key: single,
+  value: json<LoggedChanges>(),
+  name: "the count of logged changes of blocks",
   ifDamaged: "absent",
   repair: "delete",
 });

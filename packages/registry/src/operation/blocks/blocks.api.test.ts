@@ -5,8 +5,13 @@ import { type Api, admin, check, codeOf } from "../../access/api/testing/api-wor
 import { auditEntries } from "../../access/api/testing/audit-entries.ts";
 import { basic } from "../../access/auth/testing/auth-world.ts";
 import { allRepositories, findProject, type ProjectName, withSnapshot } from "../../base/index.ts";
-import { blocksMax } from "../../content/blocks/tables.store.ts";
-import { blockRecords, type Call, createBlockGate, reasonToRefuse } from "../../content/index.ts";
+import {
+  blockRecords,
+  type Call,
+  conceal,
+  createBlockGate,
+  reasonToRefuse,
+} from "../../content/index.ts";
 import { readPages } from "../../remote/blocks/pages.store.ts";
 import { followers, stopped } from "../../remote/replication/rules/tables.store.ts";
 
@@ -99,27 +104,54 @@ check("the right to push blocks nothing, unless the project follows the account"
   equal(await refuses(api, "team/app", 1), true);
 });
 
-check("a caller gets no block of an image that it may not read", async (api) => {
+check("a caller gets no digest of an image that it may not read", async (api) => {
   const whole = await addRobot(api, "whole");
   const limited = await addRobot(api, "limited", { repositories: ["web"] });
   await block(api, `team/app@${digestOf(1)}`, "secret");
   await block(api, `library/app@${digestOf(2)}`, "secret");
   await block(api, digestOf(3), "secret");
   await offer(api, whole, [4], { foreign: "yes" });
-  /** The last digits of the digests, with a star if the reason is there. */
+  /** Lists the blocks 1 to 4: `?` if concealed, and with a star if the reason is there. */
   async function seen(project: string, authorization: string | null): Promise<string> {
     const { json } = await api.call(`GET /api/v2.0/projects/${project}/blocks`, { authorization });
     const sent: { digest: string; reason: string }[] = json.blocks;
-    return sent.map((it) => it.digest.slice(-1) + (it.reason === "secret" ? "*" : "")).join(" ");
+    const shown = [1, 2, 3, 4].flatMap((n) =>
+      sent
+        .filter(({ digest }) => conceal(digest as never) === conceal(digestOf(n)))
+        .map((it) => (it.digest === digestOf(n) ? n : "?") + (it.reason === "secret" ? "*" : "")),
+    );
+    return shown.join(" ");
   }
-  equal(await seen("library", null), "2* 3");
-  equal(await seen("team", whole), "1* 3");
-  equal(await seen("team", limited), "3");
+  equal(await seen("library", null), "? 2* ?");
+  equal(await seen("team", whole), "1* ? ? ?");
+  equal(await seen("team", limited), "? ? ? ?");
   equal(await seen("team", admin), "1* 2 3 4");
   // Blocking again adds a repository, and takes the block from no replica.
   for (const n of [1, 3]) await block(api, `team/web@${digestOf(n)}`, "secret");
   await block(api, digestOf(2), "secret");
-  deepEqual([await seen("team", limited), await seen("library", null)], ["1* 3", "2* 3"]);
+  deepEqual([await seen("team", limited), await seen("library", null)], ["1* ? 3* ?", "? 2* ?"]);
+  for (let n = 0; n < 101; n++) await block(api, `team/app-${n}@${digestOf(1)}`, "secret");
+  deepEqual([await seen("team", limited), await seen("library", null)], ["1* ? 3* ?", "? 2* ?"]);
+});
+
+check("a concealed block refuses its image, and stays concealed when passed on", async (api) => {
+  const robot = await addRobot(api, "source");
+  const [digest, manifests] = [conceal(digestOf(1)), [conceal(digestOf(2))]];
+  const sent = [{ digest, manifests, reason: "x", created: 1, hops: 0, foreign: true }];
+  await offer(api, robot, [], { blocks: sent as never });
+  const refused = (name: string) => Promise.all([1, 2, 3].map((n) => refuses(api, name, n)));
+  deepEqual(await refused("team/app"), [true, true, false]);
+  deepEqual(await refused("library/app"), [false, false, false]);
+  const { json } = await api.call("GET /api/v2.0/projects/team/blocks", { authorization: robot });
+  deepEqual([json.blocks[0].digest, json.blocks[0].manifests], [digest, manifests]);
+});
+
+check("an undone block does not come back concealed", async (api) => {
+  const created = Date.parse((await block(api, digestOf(1))).json.creation_time);
+  await api.call(`DELETE ${blocks}/${digestOf(1)}`);
+  const sent = [{ digest: conceal(digestOf(1)), manifests: [], reason: "x", created, hops: 1 }];
+  equal((await offer(api, admin, [], { blocks: sent as never })).status, 200);
+  equal(await refuses(api, "team/app", 1), false);
 });
 
 check("a sender restores or lifts its damaged records", async (api) => {
@@ -134,7 +166,7 @@ check("a sender restores or lifts its damaged records", async (api) => {
   deepEqual([json.length, json[0].reason, await refuses(api, "team/app", 1)], [1, "x", true]);
 });
 
-check("a list travels in pages, and a full one keeps room for own blocks", async (api) => {
+check("a source fills only its share of the list and of the audit log", async (api) => {
   const robot = await addRobot(api, "source");
   const offerFrom = (from: number) =>
     offer(
@@ -146,17 +178,25 @@ check("a list travels in pages, and a full one keeps room for own blocks", async
         until: digestOf(from + 200),
       },
     );
-  for (let from = 0; from < blocksMax / 2; from += 200) equal((await offerFrom(from)).status, 200);
-  match((await offerFrom(blocksMax / 2)).text, /has 1000 blocks from other registries/);
+  for (let from = 0; from < 1_000; from += 200) equal((await offerFrom(from)).status, 200);
+  match((await offerFrom(1_000)).text, /share of account robot\$source is full, with 1000 blocks/);
+  equal((await offer(api, await addRobot(api, "other"), [4_000])).status, 200);
+  equal(await refuses(api, "team/app", 4_000), true);
   equal((await block(api, digestOf(5_000))).status, 201);
   const view = { project: "team", repositories: allRepositories, hasForeign: false };
   const pages = await withSnapshot(api.store, (reader) => readPages(reader, view));
   deepEqual(
     pages.map((page) => page.blocks.length),
-    [200, 200, 200, 200, 200, 1],
+    [200, 200, 200, 200, 200, 2],
   );
   equal((await offer(api, robot, [])).status, 200);
-  equal((await api.call(`GET ${blocks}`)).json.length, 1);
+  equal((await api.call(`GET ${blocks}`)).json.length, 2);
+  const log = await auditEntries(api, "resource_type=block");
+  equal(log.length, 202);
+  match(
+    JSON.stringify(log),
+    /further changes by account robot\$source in this hour are not logged/,
+  );
 });
 
 check(

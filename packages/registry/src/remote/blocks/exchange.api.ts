@@ -29,7 +29,8 @@ import {
   type Subject,
 } from "../../base/index.ts";
 import { followers } from "../replication/rules/tables.store.ts";
-import { readListState, readPages, takePage } from "./pages.store.ts";
+import { readListState, readPages } from "./pages.store.ts";
+import { takePage } from "./receive.store.ts";
 
 const validate = compileLazily({ schema: blockPageSchema, method: "GET", url: "" });
 

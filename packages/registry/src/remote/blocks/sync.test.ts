@@ -1,8 +1,10 @@
 // Blocks travel between whole registries.
 
-import { deepEqual, equal, match } from "node:assert/strict";
+import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
+import { allRepositories, withSnapshot } from "../../base/index.ts";
 import { copyRecord } from "../../base/meta/copy.ts";
+import { conceal, listBlocks } from "../../content/index.ts";
 import {
   openPlainPeer,
   openSite,
@@ -10,6 +12,8 @@ import {
   type Site,
   until,
 } from "../replication/testing/sites.ts";
+import { readPages } from "./pages.store.ts";
+import { takePage } from "./receive.store.ts";
 import { block, pull, statusesOf, unblock } from "./testing/requests.ts";
 
 const manual = { trigger: { type: "manual" }, deletion: false } as const;
@@ -47,6 +51,40 @@ for (const direction of ["push", "pull"] as const) {
     for (const { digest } of [second, first]) await unblock(source, digest);
     await answers(replica, "library/app:1", 200);
     match(await pull(replica, "library/app:2"), /^451.*our own/);
+  });
+}
+
+for (const prefix of ["library/", "library/upstream/"]) {
+  test(`a receiver in ${prefix} recognizes an image that its source project lacks`, async (t) => {
+    const [source, receiver] = [await openSite(t), await openSite(t)];
+    await source.api("POST", "/projects", { project_name: "kept" });
+    await receiver.api("POST", "/projects", { project_name: "own" });
+    const platform = await source.push("kept/app", "a");
+    const index = await source.pushIndex("kept/app:1", [platform]);
+    const unrelated = await source.push("kept/app:2", "b");
+    await receiver.push(`${prefix}app:1`, "a");
+    await receiver.push("own/app:2", "b");
+    for (const { digest } of [index, unrelated]) await block(source, digest);
+    async function exchange(): Promise<string> {
+      const view = { project: "library", repositories: allRepositories, hasForeign: false };
+      const sender = { source: "registry 1", actor: "replication", origin: "library", prefix };
+      const pages = await withSnapshot(source.store, (reader) => readPages(reader, view));
+      for (const page of pages) ok((await takePage(receiver.env, receiver.store, sender, page)).ok);
+      return JSON.stringify(pages);
+    }
+    const sent = await exchange();
+    for (const { digest } of [platform, index, unrelated]) ok(!sent.includes(digest));
+    await answers(receiver, `${prefix}app:1`, 451);
+    deepEqual(await statusesOf(receiver, "own/app:2"), [200]);
+    // The nodes need the plain digest. Only a replica keeps what it lacks, for its own replicas.
+    const stored = await withSnapshot(receiver.store, listBlocks);
+    deepEqual(Object.fromEntries(stored.map(({ digest, manifests }) => [digest, manifests])), {
+      [conceal(index.digest)]: [platform.digest],
+      ...(prefix === "library/" && { [conceal(unrelated.digest)]: [] }),
+    });
+    await unblock(source, index.digest);
+    await exchange();
+    await answers(receiver, `${prefix}app:1`, 200);
   });
 }
 

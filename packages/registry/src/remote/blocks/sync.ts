@@ -13,7 +13,8 @@ import {
 } from "../../base/index.ts";
 import { blocksOrigin, readBlocksRevision } from "../../content/index.ts";
 import type { RegistryConnection } from "../registries/client.ts";
-import { readListState, readPages, takePage } from "./pages.store.ts";
+import { readListState, readPages } from "./pages.store.ts";
+import { takePage } from "./receive.store.ts";
 
 export interface Exchange {
   readonly remote: RegistryConnection;
@@ -27,6 +28,8 @@ export interface Exchange {
 /** An unchanged list is sent again after this time, because the replica may have lost it. */
 const repeatMs = 30_000;
 const pollMs = 10_000;
+/** An unchanged list is fetched again after this time, because an image may have arrived since. */
+const refetchMs = 600_000;
 /** The wait for a registry that has no blocks, such as Harbor, or that refuses the login. */
 const unsupportedMs = 300_000;
 const rememberedMax = 10_000;
@@ -38,6 +41,8 @@ interface Last {
   /** The local revision after a fetch. If that has changed, a block may have been lost here. */
   readonly revision?: string;
   readonly dueMs: number;
+  /** Until then, a fetch asks only whether the state has changed. */
+  readonly freshUntilMs?: number;
   /** Why the blocks do not arrive, or empty. */
   readonly problem: string;
 }
@@ -90,7 +95,8 @@ export class BlockSync {
       // A refused login has a finding of its own, and Harbor can do nothing about blocks.
       if (!isUnsupported(sent.error))
         problem = `project ${project} at ${remote.registry.name} refuses them: ${sent.error.message}`;
-      break;
+      // A replica whose share is full still applies the undos of the later pages.
+      if (sent.error.status !== 412) break;
     }
     this.#last.set(key, { state, problem, dueMs: this.#env.clock.monotonic() + repeatMs });
   }
@@ -101,11 +107,14 @@ export class BlockSync {
     const last = this.#last.get(key);
     if (remote.harborApi === undefined || this.#env.clock.monotonic() < (last?.dueMs ?? 0)) return;
     const revision = await withSnapshot(this.#store, readBlocksRevision);
-    const unless = last?.revision === revision ? last.state : null;
+    const nowMs = this.#env.clock.monotonic();
+    const freshUntilMs = last?.freshUntilMs ?? 0;
+    const unless = last?.revision === revision && nowMs < freshUntilMs ? last.state : null;
     const { state, cause, waitMs } = await this.#fetch(exchange, remote.harborApi, unless);
     this.#last.set(key, {
       state: state ?? "",
       ...(state !== undefined && { revision }),
+      freshUntilMs: state === unless ? freshUntilMs : nowMs + refetchMs,
       problem: cause
         ? `those of project ${source} in registry ${remote.registry.name} do not apply here: ${cause}`
         : "",
@@ -126,6 +135,7 @@ export class BlockSync {
       origin: source,
     };
     let state: string | undefined;
+    let full: string | undefined;
     for (let [after, pages] = ["", 0]; pages < pagesMax; pages++) {
       const query = new URLSearchParams(pages === 0 && unless !== null ? { unless } : { after });
       const path = `/api/v2.0/projects/${source}/blocks?${query}`;
@@ -142,12 +152,13 @@ export class BlockSync {
       state ??= page.state;
       if (page.blocks.length > 0 || !page.only_adds) {
         const taken = await takePage(this.#env, this.#store, sender, page);
-        if (!taken.ok)
-          return {
-            cause: "message" in taken.error ? taken.error.message : "the metadata store is busy",
-          };
+        if (!taken.ok) {
+          if (taken.error.code !== "full") return { cause: "the metadata store is busy" };
+          // The later pages may have undos.
+          full ??= taken.error.message;
+        }
       }
-      if (page.until === "") return { state };
+      if (page.until === "") return full === undefined ? { state } : { cause: full };
       after = page.until;
     }
     return { cause: `the list has over ${pagesMax} pages` };
