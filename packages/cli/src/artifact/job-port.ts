@@ -1,6 +1,6 @@
 // Sends requests to a supernode's preheat port.
 
-import { type Env, errorMessage, IoError } from "@sampan/env";
+import { errorMessage, IoError } from "@sampan/env";
 import { tryParseJsonObject } from "@sampan/env/parse";
 import { createHttpClient } from "@sampan/oci/remote";
 import { CommandFailure } from "../failure.ts";
@@ -30,7 +30,7 @@ const responseBytesMax = 64 * 1024 * 1024;
 
 /** `action` completes "cannot" in an error. */
 export async function openJobPort(
-  env: Pick<Env, "clock">,
+  env: Parameters<typeof createHttpClient>[0],
   access: SupernodeAccess,
   { action, caFile }: { readonly action: string; readonly caFile?: string | undefined },
 ): Promise<JobPort> {
