@@ -88,7 +88,10 @@ async function startSite(given: Bench) {
   return { agent, bench, containerd, host, joinBuiltIn, restartAll };
 }
 
-async function prepare(given: Bench): Promise<readonly Check[]> {
+type Site = Awaited<ReturnType<typeof openSite>>;
+
+/** Adds the steps that the checks share. */
+async function openSite(given: Bench) {
   const { agent, bench, containerd, host, joinBuiltIn, restartAll } = await startSite(given);
   const api = createApi(host, administrator.password);
   const login = { SAMPAN_URL: `http://${host}`, SAMPAN_PASSWORD: administrator.password };
@@ -101,10 +104,10 @@ async function prepare(given: Bench): Promise<readonly Check[]> {
 
   const busybox = await busyboxLayer();
   const nameOf = (reference: string): string => `${host}/library/${reference}`;
-  const push = async (reference: string, version: number): Promise<string> => {
+  const push = async (reference: string, version: number, seconds = "600"): Promise<string> => {
     const layers = [busybox, npmLayer("app", `${version}.0.0`)];
-    const image = buildImage(layers, { command: ["/bin/busybox", "sleep", "600"] });
-    const layout = await writeImage(bench.folder, `image-${version}`, image);
+    const image = buildImage(layers, { command: ["/bin/busybox", "sleep", seconds] });
+    const layout = await writeImage(bench.folder, `image-${version}-${seconds}`, image);
     await pushWithSkopeo(bench, layout, { image: nameOf(reference) });
     return layout.digest;
   };
@@ -136,6 +139,14 @@ async function prepare(given: Bench): Promise<readonly Check[]> {
     return artifacts.flatMap(({ tags }) => tags.map(({ name }) => name)).sort();
   };
 
+  const steps = { containersOf, ctr, nameOf, pull, push, retain, runsIn, start, stop };
+  return { ...steps, agent, api, bench, images, joinBuiltIn, kubelet, login, pods, restartAll };
+}
+
+async function prepare(given: Bench): Promise<readonly Check[]> {
+  const site = await openSite(given);
+  const { agent, api, bench, images, joinBuiltIn, kubelet, login, pods, restartAll } = site;
+  const { containersOf, ctr, nameOf, pull, push, retain, runsIn, start, stop } = site;
   await api.send("PUT", "projects/library", { metadata: { auto_scan: "true" } });
   const v1 = await push("app:v1", 1);
   return [
@@ -189,20 +200,6 @@ async function prepare(given: Bench): Promise<readonly Check[]> {
       },
     },
     {
-      name: "lists an image as unknown if the node lost it before the agent saw the container",
-      run: async () => {
-        await agent.stop();
-        await start("app:v3", "lost");
-        await ctr("images", "remove", "--sync", nameOf("app:v3"));
-        await agent.restart();
-        const unknown = async () => {
-          const listed = await api.send<ApiRunningImages>("GET", "running/images?status=unknown");
-          equal(listed.items[0]?.name, nameOf("app:v3"));
-        };
-        await eventually("the unknown image", unknown, patience);
-      },
-    },
-    {
       name: "shows the container of a pod until the pod is removed",
       run: async () => {
         const [pause, digest] = [await push("pause:1", 6), await push("pod:1", 7)];
@@ -232,6 +229,7 @@ async function prepare(given: Bench): Promise<readonly Check[]> {
         await runsIn(digest, "shop/till/app");
       },
     },
+    ...lostImageChecks(site),
     {
       name: "adds the agents of the registry's built-in supernode",
       run: async () => {
@@ -239,6 +237,72 @@ async function prepare(given: Bench): Promise<readonly Check[]> {
         await start("shared:1", "twice");
         await joinBuiltIn();
         await runsIn(digest, "twice", "twice");
+      },
+    },
+  ];
+}
+
+/** They need the retention rule, and the image `app:v3`. */
+function lostImageChecks(site: Site): Check[] {
+  const { agent, api, bench, images, pods } = site;
+  const { ctr, nameOf, pull, push, retain, runsIn, start, stop } = site;
+  return [
+    {
+      name: "keeps what a container could run if the node lost its image before the agent saw it",
+      run: async () => {
+        await agent.stop();
+        await start("app:v3", "lost");
+        await ctr("images", "remove", "--sync", nameOf("app:v3"));
+        await agent.restart();
+        const unknown = async () => {
+          const listed = await api.send<ApiRunningImages>("GET", "running/images?status=unknown");
+          equal(listed.items[0]?.name, nameOf("app:v3"));
+        };
+        await eventually("the unknown image", unknown, patience);
+        await push("app:v4", 10);
+        await push("app:v5", 11);
+        deepEqual(await retain(), ["v3", "v5"]);
+        await stop("lost");
+        await eventually("the deletion", async () => deepEqual(await retain(), ["v5"]), patience);
+      },
+    },
+    {
+      name: "finds a pod's image by its configuration if the node lost it before the agent saw the pod",
+      run: async () => {
+        const name = nameOf("app:v6");
+        await push("app:v6", 12);
+        await agent.stop();
+        await images.pull(name, null);
+        bench.atEnd(await pods.runPod({ namespace: "shop", name: "shelf" }, name));
+        await images.remove(name);
+        await agent.restart();
+        await push("app:v7", 13);
+        const path = "projects/library/repositories/app/artifacts/v6/running";
+        const isShown = async () => {
+          const { items = [] } = await api.send<ApiRunningNodes>("GET", path);
+          deepEqual(items[0]?.container_names, ["shop/shelf/app"]);
+        };
+        await eventually("the container", isShown, patience);
+        deepEqual(await retain(), ["v6", "v7"]);
+      },
+    },
+    {
+      name: "tells an image that was pulled again from a new one with the same layers",
+      run: async () => {
+        await agent.stop();
+        const [same, old] = [await push("again:1", 14), await push("rebuilt:1", 15)];
+        for (const name of ["again", "rebuilt"]) await start(`${name}:1`, name);
+        await push("rebuilt:1", 15, "601");
+        for (const name of ["again", "rebuilt"]) await pull(`${name}:1`);
+        await agent.restart();
+        await runsIn(same, "again");
+        const { items } = await api.send<ApiRunningImages>("GET", "running/images?status=unknown");
+        const isUnknown = (reference: string) =>
+          items.some(({ name }) => name === nameOf(reference));
+        deepEqual([isUnknown("again:1"), isUnknown("rebuilt:1")], [false, true]);
+        await push("rebuilt:2", 16);
+        await retain();
+        await api.send("GET", `projects/library/repositories/rebuilt/artifacts/${old}`);
       },
     },
   ];

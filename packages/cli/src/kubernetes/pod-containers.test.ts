@@ -1,5 +1,6 @@
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
+import { substituteFor } from "@sampan/oci/model";
 import { digestOf, podOf } from "../testing/pod.ts";
 import { containersOf, type Pod } from "./pod-containers.ts";
 
@@ -35,6 +36,7 @@ test("a container's digests are the runtime's, and the one that the pod asks for
   for (const [image, imageID, digests] of [
     ["app:1", `docker-pullable://r.test:5000/app@${one}`, [one]],
     ["app:1", one, [one]],
+    ["app:1", one.slice("sha256:".length), [one]],
     ["app:1", `docker://${one}`, [one]],
     [`app:1@${one}`, `app@${one}`, [one]],
     [`app@${two}`, `app@${one}`, [one, two]],
@@ -55,4 +57,18 @@ test("a container that is being created again keeps its image", () => {
     containersOf(recreating, earlier).map(({ digest }) => digest),
     [one],
   );
+});
+
+test("a container that runs without an image ID counts for its pinned digest, or for a substitute", () => {
+  const status = {
+    containerStatuses: [{ ...statusOf("app", { running: {} }, ""), containerID: "c1" }],
+  };
+  const digestsOf = (image: string, earlier = containersOf(pod({}))) =>
+    containersOf({ ...pod(status), spec: { containers: [{ name: "app", image }] } }, earlier).map(
+      ({ digest }) => digest,
+    );
+  const substitute = substituteFor("app:1", "c1");
+  deepEqual(digestsOf(`app@${two}`), [two]);
+  deepEqual(digestsOf("app:1"), [substitute]);
+  deepEqual(digestsOf("app:1", containersOf(podOf("p", "n", 1))), [substitute, one]);
 });

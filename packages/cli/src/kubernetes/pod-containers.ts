@@ -1,6 +1,13 @@
 // Decides which images a pod runs, from its status.
 
-import { type Digest, parseDigest, type RunningContainer, runningName } from "@sampan/oci/model";
+import {
+  type Digest,
+  isSubstitute,
+  parseImageId,
+  type RunningContainer,
+  runningName,
+  substituteFor,
+} from "@sampan/oci/model";
 
 interface Container {
   readonly name: string;
@@ -9,7 +16,8 @@ interface Container {
 
 interface ContainerStatus extends Container {
   readonly imageID?: string;
-  readonly state?: { readonly terminated?: object };
+  readonly containerID?: string;
+  readonly state?: { readonly running?: object; readonly terminated?: object };
 }
 
 /** The fields of a pod that the reporter reads. A bookmark has only its `resourceVersion`. */
@@ -54,18 +62,25 @@ export function containersOf(
     ...(status.ephemeralContainerStatuses ?? []).filter(({ state }) => !state?.terminated),
   ].flatMap((container) => {
     const name = `${metadata.namespace}/${metadata.name}/${container.name}`;
-    const pulled = digestIn(container.imageID);
-    // A kubelet that has lost its containers reports no image until it has created them again.
-    if (pulled === null) return earlier.filter((each) => each.name === name);
     const image = images.get(container.name) ?? container.image ?? "";
+    const kept: Digest[] = [];
+    let pulled = digestIn(container.imageID);
+    if (pulled === null) {
+      // A kubelet that has lost its containers reports no image until it has created them again.
+      if (!container.state?.running && !container.containerID)
+        return earlier.filter((each) => each.name === name);
+      pulled = digestIn(image) ?? substituteFor(image, container.containerID ?? metadata.uid);
+      // What was known may be of the container that this one has replaced, so both count.
+      for (const each of earlier)
+        if (each.name === name && !isSubstitute(each.digest)) kept.push(each.digest);
+    }
     // If several manifests have the same content, the runtime may name another than the pod asked for.
-    const digests = new Set([pulled, digestIn(image) ?? pulled]);
+    const digests = new Set([pulled, digestIn(image) ?? pulled, ...kept]);
     return [...digests].map((digest) => ({ digest, image: runningName(image), name }));
   });
 }
 
-/** Reads `NAME@DIGEST`, or the bare ID of an image that came from no registry, each after any scheme. */
+/** Reads `NAME@DIGEST`, or the bare ID of an image that has no digest on the node, each after any scheme. */
 function digestIn(reference = ""): Digest | null {
-  const digest = parseDigest(reference.split(/[@/]/).at(-1) ?? "");
-  return digest.ok ? digest.value : null;
+  return parseImageId(reference.split(/[@/]/).at(-1) ?? "");
 }

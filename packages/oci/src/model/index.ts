@@ -128,6 +128,7 @@ export {
   type NodeReport,
   nodeImagesOf,
   nodeReportsMax,
+  parseImageId,
   type RunningContainer,
   type RunningImage,
   runningImagesMax,
@@ -137,6 +138,7 @@ export {
 } from "./running.ts";
 export type { AgentReport, ChangesPage, ListsPage, RunningFeed } from "./running-feed.ts";
 export { statusTextWith } from "./status-text.ts";
+export { isSubstitute, lastComponent, substituteBounds, substituteFor } from "./substitutes.ts";
 export type { TagState } from "./tag-version.ts";
 export {
   causeHeader,

@@ -4,7 +4,7 @@
 // and asks for the whole list. A report without changes confirms the state.
 
 import { hash } from "node:crypto";
-import type { Digest } from "./digest.ts";
+import { type Digest, parseDigest } from "./digest.ts";
 
 /** Replacing that many images with others still fits in one transaction. */
 export const runningImagesMax = 700;
@@ -17,7 +17,7 @@ export const nodeReportsMax = 1_000;
 export const confirmEveryMs = 5 * 60_000;
 
 export interface RunningImage {
-  /** Of the index or manifest that the runtime pulled. */
+  /** Of the index or manifest that the runtime pulled, or else of its configuration, or a substitute. */
   readonly digest: Digest;
   /** As the runtime names it, such as `registry.example.com/team/app:1`. */
   readonly name: string;
@@ -56,6 +56,12 @@ export function runningName(name: string): string {
   const bytes = new Uint8Array(runningNameBytesMax);
   const clean = name.toWellFormed().replaceAll("\0", "");
   return clean.slice(0, new TextEncoder().encodeInto(clean, bytes).read);
+}
+
+/** Reads a runtime's image ID, which is the digest of the configuration. CRI-O omits the algorithm. */
+export function parseImageId(id: string): Digest | null {
+  const digest = parseDigest(id.includes(":") ? id : `sha256:${id}`);
+  return digest.ok ? digest.value : null;
 }
 
 export function nodeImagesOf(containers: Iterable<RunningContainer>): NodeImages {

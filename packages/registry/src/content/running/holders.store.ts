@@ -9,6 +9,7 @@ import { copyOrigins } from "../manifests/lazy-copies.ts";
 import type { ManifestOf } from "../manifests/manifest-records.ts";
 import { referenceRows } from "../references.ts";
 import { holderOf } from "../trash/entries/keys.store.ts";
+import { configsOf } from "./running.store.ts";
 import { type RunningTotals, runningTotals } from "./tables.store.ts";
 
 /** Further repositories that have a digest are left out. */
@@ -24,21 +25,28 @@ export interface Holders {
   readonly artifacts: readonly ManifestOf[];
   /** The same for the manifests at or below the digest that are no index. */
   readonly images: readonly ManifestOf[];
-  readonly isInRecycleBin: boolean;
+  /** The manifest that the digest stands for, if a recycle bin has it. */
+  readonly inRecycleBin: Digest | null;
 }
 
 /** Returns the holders of each digest, in their order. */
 export async function findHolders(reader: Reader, digests: readonly Digest[]): Promise<Holders[]> {
   const children = new Map<Digest, readonly Digest[]>();
+  const known = new Set<Digest>();
   for (let level = [...digests], depth = 0; level.length > 0 && depth <= depthMax; depth += 1) {
     const outlines = await manifestOutlines.readable.getMany(reader, level);
-    for (const [at, digest] of level.entries())
+    for (const [at, digest] of level.entries()) {
       children.set(digest, outlines[at]?.children.slice(0, descendantsMax) ?? []);
+      if (outlines[at]) known.add(digest);
+    }
     const below = new Set(level.flatMap((digest) => children.get(digest) ?? []));
     level = [...below.difference(children)];
   }
-  const leaves = digests.map((digest) => leavesOf(digest, children));
-  const scans = [...new Set([...digests, ...leaves.flat()])].map((digest) => {
+  const roots = await Promise.all(
+    digests.map((digest) => (known.has(digest) ? [digest] : manifestsWithConfig(reader, digest))),
+  );
+  const leaves = roots.map((each) => each.flatMap((digest) => leavesOf(digest, children)));
+  const scans = [...new Set([...roots.flat(), ...leaves.flat()])].map((digest) => {
     const range = referenceRows.range({ digest, kind: "content" });
     return referenceRows.scanIds(reader, range, { limit: repositoriesMax });
   });
@@ -58,10 +66,20 @@ export async function findHolders(reader: Reader, digests: readonly Digest[]): P
     }));
   return digests.map((digest, at) => ({
     digest,
-    artifacts: manifestsOf(digest),
+    artifacts: (roots[at] ?? []).flatMap(manifestsOf),
     images: (leaves[at] ?? []).flatMap(manifestsOf),
-    isInRecycleBin: deleted.has(digest),
+    inRecycleBin: roots[at]?.find((root) => deleted.has(root)) ?? null,
   }));
+}
+
+/** Returns the digest itself if it is no image's configuration. */
+async function manifestsWithConfig(reader: Reader, digest: Digest): Promise<Digest[]> {
+  const range = referenceRows.range({ digest, kind: "blob" });
+  const rows = await referenceRows.scanIds(reader, range, { limit: repositoriesMax });
+  const users = [...new Set(rows.flatMap(({ manifest }) => manifest ?? []))];
+  const configs = await configsOf(reader, users);
+  const found = users.filter((_, at) => configs[at] === digest);
+  return found.length > 0 ? found : [digest];
 }
 
 function leavesOf(root: Digest, children: ReadonlyMap<Digest, readonly Digest[]>): Digest[] {

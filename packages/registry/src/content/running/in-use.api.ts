@@ -30,12 +30,12 @@ import {
   repositoryPath,
   resolveRepository,
 } from "../artifacts/path-params.api.ts";
-import { type ManifestOf, manifestLinks } from "../manifests/manifest-records.ts";
+import { manifestLinks } from "../manifests/manifest-records.ts";
 import { pathOf } from "../trash/entries/keys.store.ts";
 import { entriesToPurge } from "../trash/entries/purge.store.ts";
 import { repositoryOf, type TrashEntry } from "../trash/entries/records.store.ts";
 import type { EntryFilter } from "../trash/entries/search.store.ts";
-import { runningManifests, runningMembers } from "./in-use.store.ts";
+import { type RunningManifest, runningManifests, runningMembers } from "./in-use.store.ts";
 import { runningDigestsOf, runsAnything } from "./running.store.ts";
 import { imageNodes, reportedNodes, runningTotals } from "./tables.store.ts";
 
@@ -90,13 +90,14 @@ export async function* runningInTrash(
   store: Store,
   filter: EntryFilter,
   project: ProjectName,
-): AsyncGenerator<ManifestOf> {
+): AsyncGenerator<RunningManifest> {
   if (!(await withSnapshot(store, runsAnything))) return;
-  async function runningIn(entries: readonly TrashEntry[]): Promise<ManifestOf[]> {
+  async function runningIn(entries: readonly TrashEntry[]): Promise<RunningManifest[]> {
     const running = await withSnapshot(store, (reader) => runningMembers(reader, entries));
-    return running.map(({ entry, member: { digest } }) => ({
+    return running.map(({ entry, digest, reported }) => ({
       repository: repositoryOf({ name: project }, entry),
       digest,
+      reported,
     }));
   }
   const page: TrashEntry[] = [];
@@ -109,10 +110,10 @@ export async function* runningInTrash(
 export async function inUseReply(
   context: Context,
   request: ApiRequest,
-  running: AsyncIterable<ManifestOf> | Iterable<ManifestOf>,
+  running: AsyncIterable<RunningManifest> | Iterable<RunningManifest>,
 ): Promise<ApiReply<ApiInUse>> {
   if (request.identity.type === "anonymous") return unauthorized("authentication required");
-  const all = new Map<string, ManifestOf>();
+  const all = new Map<string, RunningManifest>();
   for await (const each of running) {
     if (request.project === null || request.repositories.hasPath(pathOf(each.repository)))
       all.set(`${each.repository}@${each.digest}`, each);
@@ -127,13 +128,13 @@ export async function inUseReply(
 
 async function describe(
   reader: Reader,
-  { repository, digest }: ManifestOf,
+  { repository, digest, reported = digest }: RunningManifest,
   withNames: boolean,
 ): Promise<ApiInUse["images"][number]> {
-  const totals = await runningTotals.withFallback({ nodes: 1 }).get(reader, digest);
+  const totals = await runningTotals.withFallback({ nodes: 1 }).get(reader, reported);
   const image = { repository, digest, nodes: totals?.nodes ?? 0 };
   if (!withNames) return image;
-  const range = imageNodes.range({ digest });
+  const range = imageNodes.range({ digest: reported });
   const ids = await imageNodes.scanIds(reader, range, { limit: inUseNodesMax });
   const nodes = await reportedNodes.readable.getMany(reader, ids);
   return { ...image, node_names: ids.map(({ node }, at) => nodes[at]?.name || node) };

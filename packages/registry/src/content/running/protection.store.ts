@@ -2,7 +2,7 @@
 // commits after its snapshot is no different from one that arrives just after the deletion.
 
 import type { Reader } from "@sampan/kv/txn";
-import type { Digest } from "@sampan/oci/model";
+import type { Digest, RepositoryName } from "@sampan/oci/model";
 import type { Cause, CauseType } from "../../base/index.ts";
 import type { ManifestOf } from "../manifests/manifest-records.ts";
 import { subjectsOf } from "../tags/accessory-tags.ts";
@@ -10,10 +10,13 @@ import { isCatchingUp } from "./listening.store.ts";
 import { formsOf, protectsAnything, reachable } from "./running.store.ts";
 import { type Deleter, mayTakeStopped } from "./stopped.store.ts";
 import { runningTotals, stoppedImages } from "./tables.store.ts";
+import { findUnidentified, possibleStates, type Unidentified } from "./unidentified.store.ts";
 
 export type Protection =
   /** `subject` is the running image, if the manifest is its accessory. */
   | { readonly type: "running"; readonly nodes: number; readonly subject: Digest | null }
+  /** A container whose image is not identified could be running it (unidentified.store.ts). */
+  | { readonly type: "possible" }
   /** It, or the image that it belongs to, has recently stopped (stopped.store.ts). */
   | { readonly type: "stopped" }
   /** Any image may be running (`isCatchingUp`). */
@@ -54,7 +57,14 @@ export async function findProtections(
   const [isUnknown, hasAny] = await Promise.all([isCatchingUp(reader), protectsAnything(reader)]);
   const otherwise: Protection | null = isUnknown ? { type: "unknown" } : null;
   if (!hasAny) return manifests.map(() => otherwise);
-  return Promise.all(manifests.map(async (each) => (await findUse(reader, each, by)) ?? otherwise));
+  const byRepository = new Map<RepositoryName, Promise<Unidentified>>();
+  const found = manifests.map(async (each) => {
+    const unidentified = byRepository.getOrInsertComputed(each.repository, (repository) =>
+      findUnidentified(reader, repository),
+    );
+    return (await findUse(reader, each, by, await unidentified)) ?? otherwise;
+  });
+  return Promise.all(found);
 }
 
 export async function findProtection(
@@ -70,11 +80,13 @@ export async function findUse(
   reader: Reader,
   { repository, digest: own }: ManifestOf,
   by: AutomaticDeletion,
+  known?: Unidentified,
 ): Promise<Protection | null> {
+  const unidentified = known ?? (await findUnidentified(reader, repository));
   const subjectsOfAll = async (digests: readonly Digest[]) =>
     (await Promise.all(digests.map((digest) => subjectsOf(reader, { repository, digest })))).flat();
   const spared = by.spared ?? sparedBy(by.cause);
-  let hasStopped = false;
+  let [isPossible, hasStopped] = [false, false];
   for (const digest of spared === "image" ? [own] : await reachable(own, subjectsOfAll)) {
     const forms = await formsOf(reader, { repository, digest });
     const [totals, stopped] = await Promise.all([
@@ -83,8 +95,11 @@ export async function findUse(
     ]);
     const nodes = totals.reduce((sum, each) => sum + (each?.nodes ?? 0), 0);
     if (nodes > 0) return { type: "running", nodes, subject: digest === own ? null : digest };
-    hasStopped ||= stopped.includes(true);
+    const possible = await possibleStates(reader, { repository, digest }, unidentified);
+    isPossible ||= possible.includes("running");
+    hasStopped ||= stopped.includes(true) || possible.includes("stopped");
   }
+  if (isPossible) return { type: "possible" };
   return hasStopped && !(await mayTakeStopped(reader, repository, by)) ? { type: "stopped" } : null;
 }
 
@@ -92,6 +107,8 @@ export async function findUse(
 export function explainProtection(protection: Protection): string {
   if (protection.type === "stopped") return "it has stopped only recently";
   if (protection.type === "unknown") return "the nodes have not yet reported what is running";
+  if (protection.type === "possible")
+    return "it may be running: a node cannot identify a container's image from this repository";
   const { nodes, subject } = protection;
   const runs = `runs on ${nodes} ${nodes === 1 ? "node" : "nodes"}`;
   return subject === null ? `it ${runs}` : `it belongs to ${subject}, which ${runs}`;

@@ -5,6 +5,7 @@ import { Mutex } from "@sampan/env/async";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import {
   type Digest,
+  isSubstitute,
   type NodeReport,
   type RunningImage,
   runningImagesMax,
@@ -16,6 +17,7 @@ import {
   type NodeId,
   nodeImages,
   type ReportedNode,
+  type RunningTotals,
   reportedNodes,
   runningTotals,
   startedDigests,
@@ -151,7 +153,7 @@ async function write(
     runningTotals.getMany(transaction, digests),
   ]);
   const before = new Map(digests.map((digest, at) => [digest, totals[at] ?? null]));
-  const after = new Map<Digest, { nodes: number; containers: number; name: string }>();
+  const after = new Map<Digest, RunningTotals>();
   const tooLarge: string[] = [];
   let offset = 0;
   for (const { id, report, stored, changes } of plans) {
@@ -177,6 +179,11 @@ async function write(
         nodes: total.nodes + Number(row !== null) - Number(old !== null),
         containers: total.containers + (row?.count ?? 0) - (old?.count ?? 0),
         name: row?.name || total.name,
+        // A later report under another name must not end what a substitute protects.
+        ...(isSubstitute(digest) && {
+          name: total.name || (row?.name ?? ""),
+          sinceMs: total.sinceMs ?? nowMs,
+        }),
       });
     }
     const { name, state } = report;
@@ -187,7 +194,10 @@ async function write(
     if (total.nodes > 0) runningTotals.put(transaction, digest, total);
     else runningTotals.delete(transaction, digest);
     // `removeNode` passes no time, because dropping a node ends the protection at once.
-    if (total.nodes <= 0 && nowMs > 0) stoppedImages.put(transaction, digest, { stoppedMs: nowMs });
+    if (total.nodes > 0 || nowMs === 0) continue;
+    const { name, sinceMs } = total;
+    const sighting = sinceMs === undefined ? {} : { name, sinceMs };
+    stoppedImages.put(transaction, digest, { stoppedMs: nowMs, ...sighting });
   }
   const started = [...after].filter(([digest, { nodes }]) => nodes > 0 && !before.get(digest));
   if (started.length > 0)

@@ -1,5 +1,6 @@
 // Decides whether an artifact runs. A runtime reports one digest, but that may be the artifact's own, that
-// of an index above it or a child below it, or that of an eStargz copy of any of them.
+// of an index above it or a child below it, or that of an eStargz copy of any of them. A node that has
+// removed the image knows only the digest of its configuration.
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
@@ -54,7 +55,18 @@ export async function formsOf(reader: Reader, of: ManifestOf): Promise<Digest[]>
     copyOrigins.getMany(reader, ids),
   ]);
   const tied = [...copies.map((each) => each?.copy), ...origins.map((each) => each?.original)];
-  return [...new Set([...family, ...tied.filter((digest) => digest !== undefined)])];
+  const forms = [...new Set([...family, ...tied.filter((digest) => digest !== undefined)])];
+  const configs = await configsOf(reader, forms);
+  return [...new Set([...forms, ...configs.filter((digest) => digest !== null)])];
+}
+
+/** Returns the digest of each manifest's configuration, or null if it has none or is not stored. */
+export async function configsOf(
+  reader: Reader,
+  digests: readonly Digest[],
+): Promise<(Digest | null)[]> {
+  const outlines = await manifestOutlines.readable.getMany(reader, digests);
+  return outlines.map((outline) => (outline?.children.length === 0 && outline.blobs[0]) || null);
 }
 
 /** Returns `start`, and all that repeated steps lead to. */

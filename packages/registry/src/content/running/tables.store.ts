@@ -1,7 +1,7 @@
 // The inventory: which digests run on which node. It does not depend on the repositories, so it also has
 // images that this registry lacks.
 
-import type { Digest, RunningImage } from "@sampan/oci/model";
+import { type Digest, isSubstitute, type RunningImage } from "@sampan/oci/model";
 import { digest, empty, fields, json, type Table, table, text, u64 } from "../../base/index.ts";
 
 export interface NodeId {
@@ -18,11 +18,21 @@ export interface ReportedNode {
   readonly confirmedMs: number;
 }
 
+/** The first report of a substitute digest. A field that is absent limits nothing. */
+export interface Sighting {
+  readonly name?: string;
+  readonly sinceMs?: number;
+}
+
+interface Stopped extends Sighting {
+  readonly stoppedMs: number;
+}
+
 /** The totals of a digest over all nodes. */
-export interface RunningTotals {
+export interface RunningTotals extends Sighting {
   readonly nodes: number;
   readonly containers: number;
-  /** The name under which the latest node runs it. */
+  /** The name under which the latest node runs it. A substitute keeps its first name. */
   readonly name: string;
 }
 
@@ -59,7 +69,7 @@ export const runningTotals: Table<Digest, RunningTotals> = table({
   key: digest,
   value: json<RunningTotals>(),
   name: "the totals of the running image",
-  async repair({ transaction }, id) {
+  async repair({ transaction, nowMs }, id) {
     const range = imageNodes.range({ digest: id });
     const totals = { nodes: 0, containers: 0, name: "" };
     const rows = imageNodes.withFallback({ name: "", count: 1 });
@@ -67,18 +77,26 @@ export const runningTotals: Table<Digest, RunningTotals> = table({
       totals.nodes += page.length;
       totals.containers += page.reduce((sum, { value }) => sum + value.count, 0);
     }
-    return totals.nodes === 0 ? null : totals;
+    return totals.nodes === 0 ? null : { ...totals, ...(isSubstitute(id) && { sinceMs: nowMs }) };
   },
 });
 
 /** When a digest's last container stopped. It stays protected until silence.job.ts removes the record. */
-export const stoppedImages: Table<Digest, { readonly stoppedMs: number }> = table({
+export const stoppedImages: Table<Digest, Stopped> = table({
   prefix: ["running", 12],
   key: digest,
-  value: json<{ readonly stoppedMs: number }>(),
+  value: json<Stopped>(),
   name: "the time when the image stopped",
   repair: ({ nowMs }) => ({ stoppedMs: nowMs }),
 });
+
+/** An image that has stopped and started again is in both states. */
+export type State = "running" | "stopped";
+
+export const stateTables: Record<State, Table<Digest, RunningTotals> | Table<Digest, Stopped>> = {
+  running: runningTotals,
+  stopped: stoppedImages,
+};
 
 /** The digests that ran nowhere before, by the transaction that added them. The scanner removes them. */
 export const startedDigests: Table<bigint, { readonly digests: readonly Digest[] }> = table({

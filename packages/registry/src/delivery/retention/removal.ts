@@ -113,7 +113,12 @@ async function verdictOf(removal: Removal, code: string): Promise<Verdict> {
   return code === "contended" || code === "undetermined" ? "ERR" : "CHANGED";
 }
 
-const protectedVerdicts = { running: "RUNNING", stopped: "STOPPED", unknown: "UNCERTAIN" } as const;
+const protectedVerdicts = {
+  running: "RUNNING",
+  possible: "RUNNING",
+  stopped: "STOPPED",
+  unknown: "UNCERTAIN",
+} as const;
 export const verdictFor = ({ type }: Protection): Verdict => protectedVerdicts[type];
 
 /** Returns the verdicts. One is `DEL` if nothing prevents the deletion, which a dry run then records. */

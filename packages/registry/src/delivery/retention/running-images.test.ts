@@ -1,8 +1,9 @@
 // Retention, the removal of untagged images and replicated deletions, beside running images.
 
-import { deepEqual, equal } from "node:assert/strict";
+import { deepEqual, equal, fail } from "node:assert/strict";
 import { test } from "node:test";
-import { startExecution } from "../../base/index.ts";
+import { substituteFor } from "@sampan/oci/model";
+import { startExecution, withSnapshot } from "../../base/index.ts";
 import { runLoops, runRound } from "../../base/meta/loop-runner.ts";
 import {
   type MetaWorld,
@@ -16,6 +17,8 @@ import {
 import { deleteArtifact } from "../../content/artifacts/deletion/artifact-removal.store.ts";
 import { deleteUntagged, estimateUntagged } from "../../content/gc/untagged.ts";
 import { attachCopy } from "../../content/lazy-pull/testing/attach-copy.ts";
+import { findHolders } from "../../content/running/holders.store.ts";
+import { listRunningIn } from "../../content/running/in-use.store.ts";
 import { createHeartbeat } from "../../content/running/listening.job.ts";
 import { catchUpMs } from "../../content/running/listening.store.ts";
 import { explainProtection, type Protection } from "../../content/running/protection.store.ts";
@@ -38,10 +41,15 @@ async function push({ env, store }: MetaWorld, image: TestManifest, ...tags: str
 const present = ({ store }: MetaWorld, ...images: TestManifest[]) =>
   Promise.all(images.map((image) => exists(store, app, image)));
 
+const configOf = ({ blobs }: TestManifest) => ({ digest: blobs[0] ?? fail("it has no blob") });
+
 type Walker = (...args: Parameters<typeof deleteUntagged>) => Promise<unknown>;
 
 /** Returns the reasons for which manifests stayed. */
-async function collect({ env, store }: MetaWorld, walker: Walker = deleteUntagged) {
+async function collect(
+  { env, store }: Pick<MetaWorld, "env" | "store">,
+  walker: Walker = deleteUntagged,
+) {
   const reasons: string[] = [];
   const kept = (_: unknown, why: Protection) => void reasons.push(explainProtection(why));
   await env.clock.sleep(10);
@@ -49,7 +57,7 @@ async function collect({ env, store }: MetaWorld, walker: Walker = deleteUntagge
   return reasons.sort();
 }
 
-for (const reported of ["index", "child", "copy", "copy of a child"] as const) {
+for (const reported of ["index", "child", "copy", "copy of a child", "configuration"] as const) {
   test(`an image stays whole until it stops, if a node reports its ${reported}`, () =>
     withMeta({}, async (meta) => {
       const { env, store } = meta;
@@ -61,7 +69,13 @@ for (const reported of ["index", "child", "copy", "copy of a child"] as const) {
       // It shares a child with the running index, which does not make it run.
       const rebuilt = await push(meta, testIndex([sibling]), "v2");
       await push(meta, testImage("latest"), "v3");
-      const forms = { index, child, copy, "copy of a child": copy.children[0] ?? copy };
+      const forms = {
+        index,
+        child,
+        copy,
+        "copy of a child": copy.children[0] ?? copy,
+        configuration: configOf(child),
+      };
       await runOn(meta, "n", [forms[reported]]);
       await setPolicy(meta, [ruleOf("latestPushedK", 1)]);
       equal((await runPolicy(env, { store, isDryRun: true }))?.deletedArtifacts, 1);
@@ -138,6 +152,83 @@ for (const [trigger, isPermanent, isKept] of [
       deepEqual(await present(meta, image), [isKept]);
     }));
 }
+
+test("a configuration's digest stands for its image, and a layer's for none", () =>
+  withMeta({}, async (meta) => {
+    const image = await push(meta, testImage("a"));
+    const holders = await withSnapshot(meta.store, (reader) => findHolders(reader, image.blobs));
+    deepEqual(
+      holders.map(({ images }) => images),
+      [[{ repository: app, digest: image.digest }], []],
+    );
+    await runOn(meta, "n", [configOf(image)]);
+    deepEqual([...(await listRunningIn(meta.store, app))], [image.digest]);
+  }));
+
+for (const [image, hasName, isKept] of [
+  ["r.test/library/app:v1", true, true],
+  ["app", true, true],
+  ["r.test/library/app:v1", false, true],
+  ["r.test/team/app:v1", true, false],
+  ["r.test/library/other:v1", false, false],
+] as const) {
+  test(`an unidentified image of ${image}: with its name ${hasName}, older images kept ${isKept}`, () =>
+    withMeta({}, async (meta) => {
+      const { env, store } = meta;
+      const [tagged, untagged] = [
+        await push(meta, testImage("a"), "v1"),
+        await push(meta, testImage("b")),
+      ];
+      const lost = { digest: substituteFor(image, "one"), image: hasName ? image : "" };
+      await runOn(meta, "n", [lost]);
+      const signature = await push(meta, testImage("signature", { subject: tagged }));
+      const later = await push(meta, testImage("c"), "v2");
+      await push(meta, testImage("d"), "v3");
+      // A further report neither moves the time nor changes the repository.
+      await runOn(meta, "m", [{ ...lost, image: hasName ? "r.test/elsewhere" : "" }]);
+      deepEqual(
+        await listRunningIn(store, app),
+        new Set(isKept ? [tagged.digest, untagged.digest] : []),
+      );
+      const reason =
+        "it may be running: a node cannot identify a container's image from this repository";
+      deepEqual(await collect(meta), isKept ? [reason] : []);
+      await setPolicy(meta, [ruleOf("always", 0, { tags: "v3" })]);
+      const retain = async () => {
+        await runPolicy(env, { store });
+        return present(meta, tagged, untagged, signature, later);
+      };
+      deepEqual(await retain(), [isKept, isKept, isKept, false]);
+      for (const node of ["n", "m"]) await runOn(meta, node, []);
+      deepEqual(await retain(), [isKept, isKept, isKept, false]);
+      await outwaitStopped(meta);
+      await collect(meta);
+      deepEqual(await retain(), [false, false, false, false]);
+    }));
+}
+
+test("an unidentified image is kept in the members of its virtual project, and only there", async (t) => {
+  const site = await openSite(t);
+  for (const name of ["team", "other"]) await site.api("POST", "/projects", { project_name: name });
+  await site.api("POST", "/projects", { project_name: "all", virtual_members: ["team"] });
+  const { digest } = await site.push("team/app:1", "a");
+  await site.push("other/app:1", "a");
+  const image = "r.test/all/app:1";
+  await runOn(site, "n", [{ digest: substituteFor(image, "one"), image }]);
+  const keptIn = async (name: string) => [...(await listRunningIn(site.store, repository(name)))];
+  deepEqual([await keptIn("team/app"), await keptIn("other/app")], [[digest], []]);
+});
+
+test("a withdrawn signature does not count as an unidentified image", () =>
+  withMeta({}, async (meta) => {
+    const image = await push(meta, testImage("a"));
+    const signature = await push(meta, testImage("signature", { subject: image }));
+    await runOn(meta, "n", [{ digest: substituteFor(app, "one"), image: app }]);
+    const by = { actor: "ann", nowMs: meta.env.clock.now(), spared: "image" } as const;
+    for (const { digest } of [signature, image])
+      await deleteArtifact(meta.store, { repository: app, digest, ...by });
+    deepEqual(await present(meta, image, signature), [true, false]);
+  }));
 
 test("a referrer that runs outlives its subject", () =>
   withMeta({}, async (meta) => {
@@ -223,4 +314,23 @@ test("a replica keeps a running image and its tag when the source deletes them",
   // A user's deletion through /v2/ is not refused.
   await replica.remove(app, running.digest);
   equal(await replica.digestOf(app, running.digest), null);
+});
+
+test("a running image stays after Harbor has deleted its last tag", async (t) => {
+  const site = await openSite(t);
+  const [running, idle] = [await site.push(`${app}:a`, "a"), await site.push(`${app}:b`, "b")];
+  await runOn(site, "n", [running]);
+  const byHarbor = async (path: string) => {
+    const init = { method: "DELETE", headers: { "user-agent": "harbor-registry-client" } };
+    return (await fetch(`${site.url}${path}`, init)).status;
+  };
+  for (const tag of ["a", "b"])
+    equal(
+      await byHarbor(`/api/v2.0/projects/library/repositories/app/artifacts/${tag}/tags/${tag}`),
+      200,
+    );
+  equal(await byHarbor(`/v2/${app}/manifests/${running.digest}`), 412);
+  deepEqual(await collect(site), ["it runs on 1 node"]);
+  const left = ["a", running.digest, idle.digest].map((each) => site.digestOf(app, each));
+  deepEqual(await Promise.all(left), [null, running.digest, null]);
 });

@@ -111,8 +111,8 @@ async function imagesOf(
       return { ...artifact, totals, severity, status: severity ? "scanned" : "not-scanned" };
     });
   }
-  const bins = running.isInRecycleBin
-    ? await listUsingRepositories(reader, { kind: "manifest", digest })
+  const bins = running.inRecycleBin
+    ? await listUsingRepositories(reader, { kind: "manifest", digest: running.inRecycleBin })
     : [];
   const repository = bins.find(viewer.mayRead) ?? null;
   const isForeign = artifacts.length === 0 && bins.length === 0;

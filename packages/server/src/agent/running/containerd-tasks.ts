@@ -1,7 +1,7 @@
 // Lists the containers of one of containerd's namespaces, such as those of ctr and nerdctl. A comment gives
 // the field numbers of each message.
 
-import { computeDigest, type Digest } from "@sampan/oci/model";
+import { type Digest, parseImageId, substituteFor } from "@sampan/oci/model";
 import { listUnpackedImages } from "../containerd-images.ts";
 import { encode, type Message, unlessStatus } from "../grpc.ts";
 import { type KnownContainer, type Send, validDigests } from "./known-containers.ts";
@@ -72,28 +72,33 @@ async function describe(
   const pod = ["namespace", "name"].flatMap((key) => labels.get(`io.kubernetes.pod.${key}`) ?? []);
   const name = pod.length > 0 ? [...pod, "POD"].join("/") : (labels.get("nerdctl/name") ?? id);
   const digests = validDigests(await digestsOf(send, record));
-  // No registry has a manifest with this digest, so the image is listed as unknown.
-  if (digests.length === 0) digests.push(computeDigest(Buffer.from(image)));
   return { namespace, id, created, name, image, digests };
 }
 
 /** A container's record has only its image's name, which may have moved to another image since. */
 async function digestsOf(send: Send, record: Message): Promise<string[]> {
   const name = record.text(3);
-  const [, pinned] = name.split("@");
-  if (pinned !== undefined) return [pinned];
+  const pinned = parseImageId(name.split("@")[1] ?? "");
+  if (pinned !== null) return [pinned];
+  const created = secondsOf(record.message(8));
   // Image { updated_at = 8 }
   const image = await get(send, "images.v1.Images/Get", name);
-  if (image !== null && secondsOf(image.message(8)) <= secondsOf(record.message(8)))
-    return [targetOf(image)];
-  // Container { snapshotter = 6, snapshot_key = 7 }, Info { parent = 2 }
+  if (image !== null && secondsOf(image.message(8)) <= created) return [targetOf(image)];
+  const imageId = parseImageId(name);
+  if (imageId !== null) return [imageId];
+  // Container { id = 1, snapshotter = 6, snapshot_key = 7 }, Info { parent = 2 }
   const [snapshotter, key] = [record.text(6), record.text(7)];
   const snapshot = key ? await get(send, "snapshots.v1.Snapshots/Stat", snapshotter, key) : null;
-  if (snapshot === null) return [];
+  const substitute = substituteFor(name, `${record.text(1)} ${created}`);
+  if (snapshot === null) return [substitute];
   const images = await listUnpackedImages(send, snapshotter);
   const sameLayers = images.filter(({ chainId }) => chainId === snapshot.text(2));
-  const named = sameLayers.filter(({ names }) => names.includes(name));
-  return [...new Set((named.length > 0 ? named : sameLayers).map(({ digest }) => digest))];
+  const named = sameLayers.find(({ names }) => names.includes(name));
+  // Info { created_at = 3 }. Pulling the same image again changes the time of its name, but not this one.
+  const content = named ? await get(send, "content.v1.Content/Info", named.digest) : null;
+  if (named && content !== null && secondsOf(content.message(3)) <= created) return [named.digest];
+  // The images with the same layers may have another configuration than the one that was removed.
+  return [...sameLayers.map(({ digest }) => digest), substitute];
 }
 
 /** Returns the response's first field, or null if the object does not exist. */

@@ -1,7 +1,7 @@
 // Lists the containers of pods through the Container Runtime Interface (CRI). A comment gives the field
 // numbers of each message.
 
-import { computeDigest, type Digest } from "@sampan/oci/model";
+import { type Digest, parseImageId, substituteFor } from "@sampan/oci/model";
 import { encode, type Message, unlessStatus } from "../grpc.ts";
 import { findImage } from "./containerd-tasks.ts";
 import { type KnownContainer, type Send, validDigests } from "./known-containers.ts";
@@ -58,8 +58,10 @@ async function imageOf(
   if (digests.length > 0) return { image, digests };
   // CRI has no digest of an image that ctr or nerdctl has pulled, but containerd names it by its ID too.
   const [found] = (await unlessStatus("unimplemented", findImage(send, reference))) ?? [];
-  // No registry has a manifest with the substitute, so the image is listed as unknown.
-  return { image, digests: [found ?? computeDigest(Buffer.from(reference))] };
+  return {
+    image,
+    digests: [found ?? parseImageId(reference) ?? substituteFor(image, container.text(1))],
+  };
 }
 
 export async function listPodImages(send: Send): Promise<Digest[]> {

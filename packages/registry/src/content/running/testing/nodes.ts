@@ -16,11 +16,14 @@ interface Site {
 export async function runOn(
   { env, store }: Site,
   node: string,
-  images: readonly { readonly digest: string }[],
+  images: readonly { readonly digest: string; readonly image?: string }[],
 ): Promise<void> {
-  const image = "registry.example.com/app:1";
   const now = nodeImagesOf(
-    images.map(({ digest }, at) => ({ digest: digest as Digest, image, name: `pod-${at}` })),
+    images.map(({ digest, image = "registry.example.com/app:1" }, at) => ({
+      digest: digest as Digest,
+      image,
+      name: `pod-${at}`,
+    })),
   );
   const report = { node, name: node, ...changesOf(null, now) };
   ok((await applyReports(store, "agents", [report], env.clock.now())).ok);

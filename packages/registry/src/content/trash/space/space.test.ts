@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Env, IoError } from "@sampan/env";
+import { substituteFor } from "@sampan/oci/model";
 import { problemsOf } from "../../../access/api/testing/findings.ts";
 import type { BlobLocation } from "../../../base/blobs/blobs.ts";
 import { createMemoryBlobs } from "../../../base/blobs/memory.ts";
@@ -317,6 +318,22 @@ check(
     assert.equal(await world.expire(), 2);
   },
 );
+
+for (const [kind, digest] of Object.entries({
+  "its configuration": testImage("library/a").blobs[0] ?? "",
+  "a substitute": substituteFor("r.test/library/a:1", "one"),
+})) {
+  check(`an entry outlasts its period while a node reports ${kind}`, async (world) => {
+    for (const name of "ab") await world.discard(`library/${name}`);
+    await runOn(world, "n", [{ digest, image: "" }]);
+    await world.env.clock.sleep(60_000);
+    await world.expire();
+    assert.deepEqual(await world.listed(), ["a"]);
+    await runOn(world, "n", []);
+    await outwaitStopped(world);
+    assert.equal(await world.expire(), 1);
+  });
+}
 
 check("an unreadable entry blocks neither eviction nor expiry", async (world) => {
   for (const name of "abcdefghijklmnopqrs") await world.discard(`brief/${name}`);

@@ -1,0 +1,100 @@
+// Finds the images that a container with a substitute digest (`substituteFor`) could be running: those that
+// its repository had when the container was first reported. That time is by the registry's own clock, and
+// is after the container's start, so no node's clock matters.
+
+import type { Reader } from "@sampan/kv/txn";
+import {
+  lastComponent,
+  parseImageReference,
+  type RepositoryName,
+  substituteBounds,
+} from "@sampan/oci/model";
+import { findProjects, keyAfter, type Project, projectOf, readable } from "../../base/index.ts";
+import {
+  describedManifests,
+  type ManifestOf,
+  type ManifestRecord,
+} from "../manifests/manifest-records.ts";
+import { presenceOf } from "../manifests/presence.ts";
+import { subjectsOf } from "../tags/accessory-tags.ts";
+import { type Sighting, type State, stateTables } from "./tables.store.ts";
+
+/** With this many, every image of the repository may be running. */
+const substitutesMax = 1_000;
+
+/** The time of the latest first report in each state, or null if the repository has no such container. */
+export type Unidentified = Readonly<Record<State, number | null>>;
+
+export async function findUnidentified(
+  reader: Reader,
+  repository: RepositoryName,
+): Promise<Unidentified> {
+  const [running, stopped] = await Promise.all([
+    latestSighting(reader, repository, "running"),
+    latestSighting(reader, repository, "stopped"),
+  ]);
+  return { running, stopped };
+}
+
+/** Returns the states of the containers that could be of this manifest. None is of an accessory. */
+export async function possibleStates(
+  reader: Reader,
+  of: ManifestOf,
+  unidentified: Unidentified,
+): Promise<State[]> {
+  const states = (["running", "stopped"] as const).filter((state) => unidentified[state] !== null);
+  if (states.length === 0) return [];
+  const [record, subjects] = await Promise.all([
+    describedManifests.get(reader, of),
+    subjectsOf(reader, of),
+  ]);
+  if (record === null || subjects.length > 0) return [];
+  return states.filter((state) => couldBeRun(record, unidentified[state]));
+}
+
+/** `sinceMs` is a field of `Unidentified`. A copy may be older than its arrival, by its push time. */
+export function couldBeRun(
+  record: Pick<ManifestRecord, "pushedMs" | "presence">,
+  sinceMs: number | null,
+): boolean {
+  return sinceMs !== null && Math.min(record.pushedMs, ...presenceOf(record)) <= sinceMs;
+}
+
+async function latestSighting(
+  reader: Reader,
+  repository: RepositoryName,
+  state: State,
+): Promise<number | null> {
+  const table = stateTables[state];
+  const [lowest, highest] = substituteBounds(repository);
+  const range = { start: table.key(lowest), end: keyAfter(table.key(highest)) };
+  const rows = (await reader.scan(range, { limit: substitutesMax })).map(
+    ({ value }) => readable<Sighting>(value, table.decode) ?? {},
+  );
+  if (rows.length === substitutesMax) return Number.POSITIVE_INFINITY;
+  const byName = Map.groupBy(rows, ({ name = "" }) => {
+    const reference = parseImageReference(name);
+    return reference.ok ? reference.value.repository : null;
+  });
+  const times: number[] = [];
+  for (const [pulled, group] of byName) {
+    if (pulled !== null && !(await mayServe(reader, repository, pulled))) continue;
+    times.push(...group.map(({ sinceMs }) => sinceMs ?? Number.POSITIVE_INFINITY));
+  }
+  return times.length === 0 ? null : Math.max(...times);
+}
+
+/** Returns true if a pull of `pulled` could have come from the repository, under any host. */
+async function mayServe(
+  reader: Reader,
+  repository: RepositoryName,
+  pulled: RepositoryName,
+): Promise<boolean> {
+  if (lastComponent(pulled) !== lastComponent(repository)) return false;
+  if (repository === pulled || repository === `library/${pulled}`) return true;
+  const projectWith = async (name: RepositoryName): Promise<Project | undefined> =>
+    (await findProjects(reader, [projectOf(name) ?? []].flat()))[0];
+  const own = await projectWith(repository);
+  if (own === undefined || own.registryId !== undefined) return true;
+  return (await projectWith(pulled))?.virtualOf?.some(({ id }) => id === own.id) === true;
+}
