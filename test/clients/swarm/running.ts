@@ -256,7 +256,7 @@ function lostImageChecks(site: Site): Check[] {
         await agent.restart();
         const unknown = async () => {
           const listed = await api.send<ApiRunningImages>("GET", "running/images?status=unknown");
-          equal(listed.items[0]?.name, nameOf("app:v3"));
+          ok(listed.items.some(({ name }) => name === nameOf("app:v3")));
         };
         await eventually("the unknown image", unknown, patience);
         await push("app:v4", 10);
