@@ -50,14 +50,17 @@ export async function formsOf(reader: Reader, of: ManifestOf): Promise<Digest[]>
   ]);
   const family = [...below.union(above)];
   const ids = family.map((digest) => ({ repository, digest }));
-  const [copies, origins] = await Promise.all([
+  const [copies, origins, ownConfigs] = await Promise.all([
     lazyCopies.getMany(reader, ids),
     copyOrigins.getMany(reader, ids),
+    configsOf(reader, [...below]),
   ]);
-  const tied = [...copies.map((each) => each?.copy), ...origins.map((each) => each?.original)];
-  const forms = [...new Set([...family, ...tied.filter((digest) => digest !== undefined)])];
-  const configs = await configsOf(reader, forms);
-  return [...new Set([...forms, ...configs.filter((digest) => digest !== null)])];
+  const tied = [
+    ...copies.map((each) => each?.copy),
+    ...origins.map((each) => each?.original),
+  ].filter((digest) => digest !== undefined);
+  const configs = [...ownConfigs, ...(tied.length > 0 ? await configsOf(reader, tied) : [])];
+  return [...new Set([...family, ...tied, ...configs.filter((digest) => digest !== null)])];
 }
 
 /** Returns the digest of each manifest's configuration, or null if it has none or is not stored. */

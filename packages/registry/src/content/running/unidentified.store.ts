@@ -9,7 +9,15 @@ import {
   type RepositoryName,
   substituteBounds,
 } from "@sampan/oci/model";
-import { findProjects, keyAfter, type Project, projectOf, readable } from "../../base/index.ts";
+import {
+  findProjects,
+  keyAfter,
+  oneSnapshot,
+  type Project,
+  projectOf,
+  readable,
+  scanPages,
+} from "../../base/index.ts";
 import {
   describedManifests,
   type ManifestOf,
@@ -20,7 +28,7 @@ import { subjectsOf } from "../tags/accessory-tags.ts";
 import { type Sighting, type State, stateTables } from "./tables.store.ts";
 
 /** With this many, every image of the repository may be running. */
-const substitutesMax = 1_000;
+const substitutesMax = 20_000;
 
 /** The time of the latest first report in each state, or null if the repository has no such container. */
 export type Unidentified = Readonly<Record<State, number | null>>;
@@ -68,18 +76,25 @@ async function latestSighting(
   const table = stateTables[state];
   const [lowest, highest] = substituteBounds(repository);
   const range = { start: table.key(lowest), end: keyAfter(table.key(highest)) };
-  const rows = (await reader.scan(range, { limit: substitutesMax })).map(
-    ({ value }) => readable<Sighting>(value, table.decode) ?? {},
-  );
-  if (rows.length === substitutesMax) return Number.POSITIVE_INFINITY;
-  const byName = Map.groupBy(rows, ({ name = "" }) => {
+  const byName = new Map<string, number>();
+  let count = 0;
+  for await (const page of scanPages(oneSnapshot(reader), range, { limit: 1_000 })) {
+    count += page.length;
+    if (count >= substitutesMax) return Number.POSITIVE_INFINITY;
+    for (const { value } of page) {
+      const { name = "", sinceMs = Number.POSITIVE_INFINITY } =
+        readable<Sighting>(value, table.decode) ?? {};
+      byName.set(name, Math.max(sinceMs, byName.get(name) ?? 0));
+    }
+  }
+  const byRepository = Map.groupBy(byName, ([name]) => {
     const reference = parseImageReference(name);
     return reference.ok ? reference.value.repository : null;
   });
   const times: number[] = [];
-  for (const [pulled, group] of byName) {
+  for (const [pulled, group] of byRepository) {
     if (pulled !== null && !(await mayServe(reader, repository, pulled))) continue;
-    times.push(...group.map(({ sinceMs }) => sinceMs ?? Number.POSITIVE_INFINITY));
+    times.push(...group.map(([, sinceMs]) => sinceMs));
   }
   return times.length === 0 ? null : Math.max(...times);
 }

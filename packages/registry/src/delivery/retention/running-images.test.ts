@@ -207,6 +207,27 @@ for (const [image, hasName, isKept] of [
     }));
 }
 
+test("a fleet of unidentified containers keeps only the older images of its own repository", () =>
+  withMeta({}, async (meta) => {
+    const runMany = async (image: string) => {
+      for (const node of ["n", "m"]) {
+        const digests = Array.from({ length: 600 }, (_, at) => substituteFor(image, node + at));
+        await runOn(
+          meta,
+          node,
+          digests.map((digest) => ({ digest, image })),
+        );
+      }
+    };
+    const old = await push(meta, testImage("a"));
+    await runMany("r.test/team/app:1");
+    deepEqual([...(await listRunningIn(meta.store, app))], []);
+    await runMany("r.test/library/app:1");
+    const later = await push(meta, testImage("b"));
+    await collect(meta);
+    deepEqual(await present(meta, old, later), [true, false]);
+  }));
+
 test("an unidentified image is kept in the members of its virtual project, and only there", async (t) => {
   const site = await openSite(t);
   for (const name of ["team", "other"]) await site.api("POST", "/projects", { project_name: name });
