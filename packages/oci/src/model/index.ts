@@ -18,6 +18,7 @@ export {
   silencesMax,
   summarizeSilences,
 } from "./cache-identity.ts";
+export { conceal, concealedBounds, DigestIndex, isConcealed, preferPlain } from "./concealment.ts";
 export {
   type DeltaBase,
   type DeltaBases,

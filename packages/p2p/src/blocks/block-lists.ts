@@ -9,6 +9,7 @@ import {
   blockEntryKey,
   blockListLimits,
   type Digest,
+  DigestIndex,
   type ListVersion,
   type SwarmBlockList,
 } from "@sampan/oci/model";
@@ -45,10 +46,7 @@ export class BlockLists {
   readonly #content: BlockedContent;
   readonly #lists: Map<string, SwarmBlockList>;
   #entries = new Map<string, BlockEntry>();
-  #blocked = new Map<
-    string,
-    { readonly registry: string; readonly prefixes: readonly string[] }[]
-  >();
+  #blocked = new DigestIndex<{ readonly registry: string; readonly prefixes: readonly string[] }>();
   #stored: readonly ListVersion[];
   #isSaved = true;
 
@@ -121,7 +119,7 @@ export class BlockLists {
   #check({ repository }: ManifestRequest, digest: string): Found | null {
     const block = this.#blocked
       .get(digest)
-      ?.find(
+      .find(
         ({ prefixes }) => prefixes.length === 0 || prefixes.some((it) => repository.startsWith(it)),
       );
     if (block === undefined) return null;
@@ -148,12 +146,12 @@ export class BlockLists {
 
   #index(): void {
     this.#entries = new Map();
-    this.#blocked = new Map();
+    this.#blocked = new DigestIndex();
     for (const { registry, entries } of this.#lists.values()) {
       for (const entry of entries) {
         this.#entries.set(blockEntryKey(entry), entry);
         for (const digest of [entry.digest, ...entry.manifests])
-          this.#blocked.getOrInsert(digest, []).push({ registry, prefixes: entry.prefixes });
+          this.#blocked.add(digest, { registry, prefixes: entry.prefixes });
       }
     }
   }

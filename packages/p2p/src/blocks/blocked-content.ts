@@ -5,7 +5,7 @@
 
 import { type Env, errorMessage } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
-import type { BlockEntry, Digest } from "@sampan/oci/model";
+import { type BlockEntry, conceal, type Digest, isConcealed } from "@sampan/oci/model";
 import type { PieceStore } from "../pieces/piece-store.ts";
 import type { PrivateContent } from "../source/private-content.ts";
 import type { PublicContent } from "../source/public-content.ts";
@@ -53,7 +53,11 @@ export class BlockedContent {
     const parts = new Map(
       [publicContent, privateContent].flatMap((records) => records?.partsByManifest() ?? []),
     );
-    const refused = new Set(entries.flatMap(({ digest, manifests }) => [digest, ...manifests]));
+    const named = new Set(entries.flatMap(({ digest, manifests }) => [digest, ...manifests]));
+    const refused = new Set([
+      ...named.values().filter((digest) => !isConcealed(digest)),
+      ...parts.keys().filter((digest) => named.has(conceal(digest))),
+    ]);
     // The block of a deleted image may list no blobs, but this node's own records name them.
     const doomed = new Set([...refused, ...entries.flatMap(({ blobs }) => blobs)]);
     for (const digest of doomed) for (const part of parts.get(digest) ?? []) doomed.add(part);

@@ -8,6 +8,7 @@ import {
   blockListId,
   blockListLimits,
   computeDigest,
+  conceal,
   type Digest,
   type SwarmBlockList,
 } from "@sampan/oci/model";
@@ -51,29 +52,32 @@ function failRegistry({ source }: VirtualCluster): void {
   };
 }
 
-test("a block refuses the tag and the digest, spares shared layers, and can be undone", () =>
-  play(async (cluster, clock) => {
-    const supernode = cluster.supernode();
-    const agent = cluster.agent("a");
-    const digest = await pullImages(cluster, agent);
-    publish(supernode, listOf(1, [entryOf(digest)]));
-    await clock.sleep(100);
-    const refusal = await agent.manifest("bad");
-    equal(refusal.status, 451);
-    match(refusal.body.toString(), /is blocked by registry\.example/);
-    equal((await agent.manifest(digest, { method: "HEAD" })).status, 451);
-    equal((await agent.manifest("good")).status, 200);
-    const dropped = new Set(cluster.dropped.get("a"));
-    deepEqual(
-      [digest, ...[bad, base, good].map((it) => computeDigest(it))].map((it) => dropped.has(it)),
-      [true, true, false, false],
-    );
-    deepEqual(cluster.dropped.get("supernode"), [digest]);
+for (const form of ["plain", "concealed"]) {
+  test(`a ${form} block refuses the tag and the digest, spares shared layers, and can be undone`, () =>
+    play(async (cluster, clock) => {
+      const supernode = cluster.supernode();
+      const agent = cluster.agent("a");
+      const digest = await pullImages(cluster, agent);
+      publish(supernode, listOf(1, [entryOf(form === "plain" ? digest : conceal(digest))]));
+      await clock.sleep(100);
+      const refusal = await agent.manifest("bad");
+      equal(refusal.status, 451);
+      match(refusal.body.toString(), /is blocked by registry\.example/);
+      equal((await agent.manifest(digest, { method: "HEAD" })).status, 451);
+      equal((await agent.manifest("good")).status, 200);
+      const dropped = new Set(cluster.dropped.get("a"));
+      deepEqual(
+        [digest, ...[bad, base, good].map((it) => computeDigest(it))].map((it) => dropped.has(it)),
+        [true, true, false, false],
+      );
+      // This supernode records no manifests, so it cannot tell what a concealed digest stands for.
+      deepEqual(cluster.dropped.get("supernode") ?? [], form === "plain" ? [digest] : []);
 
-    publish(supernode, listOf(2, []));
-    await clock.sleep(100);
-    equal((await agent.manifest("bad")).status, 200);
-  }));
+      publish(supernode, listOf(2, []));
+      await clock.sleep(100);
+      equal((await agent.manifest("bad")).status, 200);
+    }));
+}
 
 test("a node that was offline serves nothing before it has a long list", () =>
   play(async (cluster, clock) => {

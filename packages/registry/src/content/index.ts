@@ -105,7 +105,6 @@ export {
   mergeDigests,
   reasonOf,
 } from "./blocks/changes.store.ts";
-export { conceal, isConcealed, preferPlain } from "./blocks/concealment.core.ts";
 export { findBlockTarget, reveal } from "./blocks/contents.store.ts";
 export { createBlockGate, reasonToRefuse } from "./blocks/gate.ts";
 export { appliesIn } from "./blocks/scopes.core.ts";

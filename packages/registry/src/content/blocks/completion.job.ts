@@ -3,10 +3,10 @@
 
 import { type Env, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
+import { isConcealed } from "@sampan/oci/model";
 import { isReadOnly, type Loop, loop, runTransaction, withSnapshot } from "../../base/index.ts";
 import { manifestOutlines } from "../manifests/content-records.ts";
 import { changeBlocks } from "./changes.store.ts";
-import { isConcealed } from "./concealment.core.ts";
 import { findContents } from "./contents.store.ts";
 import { BlockShares } from "./shares.core.ts";
 import { type Block, findBlock, listBlocks, readBlocksRevision } from "./tables.store.ts";

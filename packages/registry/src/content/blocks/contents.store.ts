@@ -3,6 +3,8 @@
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
 import {
+  conceal,
+  concealedBounds,
   type Digest,
   parseDigest,
   parseReference,
@@ -19,7 +21,6 @@ import { resolveLazyTag } from "../tags/lazy-tags.ts";
 import { holderOf } from "../trash/entries/keys.store.ts";
 import { listedEntries } from "../trash/entries/records.store.ts";
 import { findNewestEntry } from "../trash/entries/search.store.ts";
-import { boundsOf, conceal } from "./concealment.core.ts";
 import { appliesIn } from "./scopes.core.ts";
 import { type Block, blockDigestsMax, holdersMax } from "./tables.store.ts";
 
@@ -76,7 +77,7 @@ export async function reveal(
   concealed: Digest,
   isInScope: (repository: string) => boolean,
 ): Promise<Digest | null> {
-  const [lowest, highest] = boundsOf(concealed);
+  const [lowest, highest] = concealedBounds(concealed);
   const range = { start: manifestOutlines.key(lowest), end: manifestOutlines.key(highest) };
   const [read, pages] = [oneSnapshot(reader), { limit: 1_000 }];
   for await (const candidates of manifestOutlines.idPages(read, range, pages)) {

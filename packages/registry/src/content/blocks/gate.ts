@@ -4,13 +4,12 @@
 import type { Env } from "@sampan/env";
 import { SingleFlight } from "@sampan/env/async";
 import type { Reader, Store } from "@sampan/kv/txn";
-import type { Digest } from "@sampan/oci/model";
+import { DigestIndex, isConcealed } from "@sampan/oci/model";
 import { type Auth, revalidateMs } from "../../access/index.ts";
 import { withSnapshot } from "../../base/index.ts";
 import { isComparing, type PullDenial } from "../distribution/pull-policy.ts";
 import { type Call, headerOf, isProbe } from "../distribution/request.ts";
 import type { ManifestStat } from "../manifests/manifests.ts";
-import { conceal, isConcealed } from "./concealment.core.ts";
 import { appliesIn, isKnownIn } from "./scopes.core.ts";
 import { type Block, listBlocks, readBlocks, readBlocksRevision } from "./tables.store.ts";
 
@@ -36,33 +35,21 @@ export interface BlockGateDeps {
   readonly auth: Pick<Auth, "changes" | "may" | "personOf" | "scannedRepository">;
 }
 
-interface Index {
-  readonly plain: ReadonlyMap<Digest, readonly Block[]>;
-  readonly concealed: ReadonlyMap<Digest, readonly Block[]>;
-}
-
-function indexOf(list: readonly Block[]): Index {
-  const [plain, concealed] = [new Map<Digest, Block[]>(), new Map<Digest, Block[]>()];
-  for (const block of list) {
-    for (const digest of [block.digest, ...block.manifests])
-      (isConcealed(digest) ? concealed : plain).getOrInsert(digest, []).push(block);
-  }
-  return { plain, concealed };
-}
-
-function blocksOf({ plain, concealed }: Index, digest: Digest): readonly Block[] {
-  const found = plain.get(digest) ?? [];
-  return concealed.size === 0 ? found : [...found, ...(concealed.get(conceal(digest)) ?? [])];
+function indexOf(list: readonly Block[]): DigestIndex<Block> {
+  const index = new DigestIndex<Block>();
+  for (const block of list)
+    for (const digest of [block.digest, ...block.manifests]) index.add(digest, block);
+  return index;
 }
 
 /** An eStargz copy stands for its original. The text names no repository, which may be private. */
 function reasonIn(
-  index: Index,
+  index: DigestIndex<Block>,
   repository: string,
   { digest, origin, lazyTag, mediaType }: Pulled,
 ): string | null {
   const original = lazyTag?.original ?? origin?.original;
-  const found = [...blocksOf(index, digest), ...(original ? blocksOf(index, original) : [])];
+  const found = [...index.get(digest), ...(original ? index.get(original) : [])];
   const block = found.find((each) => appliesIn(each, repository));
   if (block === undefined) return null;
   // Anyone can name a digest under any repository.
@@ -128,8 +115,7 @@ export function createBlockGate(
       return reading;
     },
     check({ isLocal }, call, pulled) {
-      const isEmpty = known.index.plain.size + known.index.concealed.size === 0;
-      const reason = isEmpty ? null : reasonIn(known.index, call.repository, pulled);
+      const reason = known.index.isEmpty ? null : reasonIn(known.index, call.repository, pulled);
       // Replication compares local tags by HEAD, but must not send the image elsewhere.
       if (reason === null || (isLocal && call.request.method === "HEAD")) return null;
       return mayExamine(call).then((isAllowed) => {

@@ -62,11 +62,13 @@ export type Block = BlockId & BlockRecord;
 
 /**
  * Returns null for a block that applies everywhere. Otherwise it applies in all repositories whose names
- * start with one of the results, and must refuse nothing elsewhere.
+ * start with one of the results, and must refuse nothing elsewhere. The projects that are known to have
+ * had the image come first, because a node takes only so many.
  */
 export function blockedPrefixes({ source, scopes = [] }: Block): string[] | null {
   if (source === "") return null;
-  return [...new Set(scopes.flatMap(({ prefix, patterns }) => (patterns ? [] : prefix)))];
+  const sorted = scopes.toSorted((a, b) => Number(!!a.isForeign) - Number(!!b.isForeign));
+  return [...new Set(sorted.flatMap(({ prefix, patterns }) => (patterns ? [] : prefix)))];
 }
 
 /** An unreadable block of this registry still refuses its digest. Another registry sends its own again. */

@@ -1,17 +1,14 @@
 // Bad input, limits, the audit log, and what an account of replication can block.
 
 import { deepEqual, equal, match } from "node:assert/strict";
+import { conceal } from "@sampan/oci/model";
 import { type Api, admin, check, codeOf } from "../../access/api/testing/api-world.ts";
 import { auditEntries } from "../../access/api/testing/audit-entries.ts";
 import { basic } from "../../access/auth/testing/auth-world.ts";
 import { allRepositories, findProject, type ProjectName, withSnapshot } from "../../base/index.ts";
-import {
-  blockRecords,
-  type Call,
-  conceal,
-  createBlockGate,
-  reasonToRefuse,
-} from "../../content/index.ts";
+import { repository, testImage } from "../../base/meta/testing/meta-world.ts";
+import { blockRecords, type Call, createBlockGate, reasonToRefuse } from "../../content/index.ts";
+import { pushAt } from "../../delivery/retention/testing/retention-world.ts";
 import { readPages } from "../../remote/blocks/pages.store.ts";
 import { followers, stopped } from "../../remote/replication/rules/tables.store.ts";
 
@@ -144,6 +141,40 @@ check("a concealed block refuses its image, and stays concealed when passed on",
   deepEqual(await refused("library/app"), [false, false, false]);
   const { json } = await api.call("GET /api/v2.0/projects/team/blocks", { authorization: robot });
   deepEqual([json.blocks[0].digest, json.blocks[0].manifests], [digest, manifests]);
+});
+
+check("a replica conceals a received block from a limited account", async (api) => {
+  const whole = await addRobot(api, "whole");
+  const limited = await addRobot(api, "limited", { repositories: ["web"] });
+  await offer(api, whole, [1]);
+  const seen = async (authorization: string) =>
+    (await api.call("GET /api/v2.0/projects/team/blocks", { authorization })).json.blocks[0].digest;
+  deepEqual([await seen(whole), await seen(limited)], [digestOf(1), conceal(digestOf(1))]);
+});
+
+check("a limited account's concealed block reveals only its own images", async (api) => {
+  const limited = await addRobot(api, "limited", { repositories: ["web"] });
+  const [web, secret] = [testImage("web"), testImage("secret")];
+  for (const [name, image] of [
+    ["team/web", web],
+    ["team/secret", secret],
+  ] as const)
+    await pushAt(api.store, image, { repository: repository(name), tags: ["1"], nowMs: 1 });
+  const sent = [web, secret].map(({ digest }) => ({
+    digest: conceal(digest),
+    manifests: [],
+    reason: "x",
+    created: 1,
+    hops: 0,
+  }));
+  equal((await offer(api, limited, [], { blocks: sent as never })).status, 200);
+  const listed: { manifests: string[] }[] = (await api.call(`GET ${blocks}`)).json;
+  deepEqual(
+    listed.flatMap(({ manifests }) => manifests),
+    [web.digest],
+  );
+  const { json } = await api.call("GET /api/v2.0/projects/team/blocks", { authorization: limited });
+  deepEqual(json.blocks, []);
 });
 
 check("an undone block does not come back concealed", async (api) => {

@@ -3,7 +3,7 @@
 
 import { hash } from "node:crypto";
 import type { Reader } from "@sampan/kv/txn";
-import type { Digest } from "@sampan/oci/model";
+import { conceal, type Digest } from "@sampan/oci/model";
 import {
   type ApiBlockPage,
   blockPageMax,
@@ -14,7 +14,6 @@ import {
   type Block,
   blockDigestsMax,
   comparisons,
-  conceal,
   hasPurgesLeft,
   listBlocks,
   mergeDigests,
@@ -62,9 +61,12 @@ function toSend(block: Block, { project, repositories, hasForeign }: View): Sent
   const isOwn = source === "";
   const hops = isOwn ? 0 : 1 + Math.min(...whole.map((scope) => scope.hops));
   const isReadable = (name: string) => name.startsWith(`${project}/`) && repositories.has(name);
-  const foreign = isOwn ? !holders.some(isReadable) : whole.every(({ isForeign }) => isForeign);
+  // A received block names no repository, so it may be of one that a limited account cannot read.
+  const foreign = isOwn
+    ? !holders.some(isReadable)
+    : !repositories.all || whole.every(({ isForeign }) => isForeign);
   if (hops >= hopsMax) return null;
-  const reason = !foreign && (isOwn || repositories.all) ? block.reason : withheld;
+  const reason = foreign ? withheld : block.reason;
   // The project may have had the image once, so its replicas and caches need the block in any case.
   const shown = (each: Digest): Digest => (foreign && !hasForeign ? conceal(each) : each);
   const manifests = block.manifests.map(shown).filter((each) => each !== shown(digest));

@@ -2,7 +2,7 @@
 
 import { type Env, err, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
-import type { Digest } from "@sampan/oci/model";
+import { conceal, type Digest, isConcealed, preferPlain } from "@sampan/oci/model";
 import {
   type ApiBlockPage,
   blockPageMax,
@@ -20,11 +20,8 @@ import {
   blockDigestsMax,
   blockRecords,
   changeBlocks,
-  conceal,
-  isConcealed,
   listBlocks,
   mergeDigests,
-  preferPlain,
   reasonOf,
   reveal,
   undoneBlocks,
@@ -138,6 +135,20 @@ async function dropEchoes(reader: Reader, blocks: readonly SentBlock[]): Promise
   );
 }
 
+/**
+ * A source sends a block plain for the projects that had its image, and concealed for the others. They share
+ * the plain record, or each block would take two places in the source's share.
+ */
+function recordFinder(
+  stored: readonly Block[],
+  sent: readonly SentBlock[],
+): (block: SentBlock) => Digest {
+  const inPage = new Set(sent.map(({ digest }) => digest));
+  const plain = stored.filter(({ digest }) => !isConcealed(digest) && !inPage.has(digest));
+  const records = new Map<string, Digest>(plain.map(({ digest }) => [conceal(digest), digest]));
+  return ({ digest }) => records.get(digest) ?? (digest as Digest);
+}
+
 /** Returns the undos first, because they make room, and the blocks of other projects' images last. */
 async function findChanges(
   transaction: Transaction,
@@ -151,8 +162,9 @@ async function findChanges(
   const plainOf = (each: SentBlock): Digest[] =>
     digestsOf(each).flatMap((digest) => revealed.get(digest) ?? []);
   const rankOf = (each: SentBlock): number => Number(!!each.foreign && plainOf(each).length === 0);
+  const recordOf = recordFinder(list, others);
   const sent = new Map(
-    others.sort((a, b) => rankOf(a) - rankOf(b)).map((each) => [each.digest, each]),
+    others.sort((a, b) => rankOf(a) - rankOf(b)).map((each) => [recordOf(each), each]),
   );
   const isCache = scope.prefix.split("/").length > 2;
   const stored = new Map(list.map((block) => [block.digest, block]));
@@ -169,15 +181,14 @@ async function findChanges(
     const lifted = { ...block, scopes: scopes.filter(isOther) };
     changes.push({ block: lifted, operation: "delete", details: detailsOf(block.reason) });
   }
-  for (const each of sent.values()) {
-    const digest = each.digest as Digest;
+  for (const [digest, each] of sent) {
     const before = stored.get(digest);
     const scopes = before?.scopes ?? [];
     const at = scopes.findIndex((it) => !isOther(it));
     if (onlyAdds && at !== -1) continue;
     const plain = plainOf(each);
     // A cache passes no blocks on, and its upstream refuses the images that it has not stored yet.
-    if (isCache && at === -1 && isConcealed(digest) && plain.length === 0) continue;
+    if (isCache && at === -1 && isConcealed(each.digest) && plain.length === 0) continue;
     const next = { ...scope, hops: each.hops, isForeign: each.foreign };
     const nextScopes = at === -1 ? [...scopes, next] : scopes.with(at, next);
     // Of several projects, the first that has the image gives the text, so that they do not alternate.
@@ -187,7 +198,8 @@ async function findChanges(
       createdMs: each.created,
     };
     const all = [...(before?.manifests ?? []), ...plain, ...(each.manifests as Digest[])];
-    const manifests = mergeDigests([], preferPlain(all), blockDigestsMax);
+    const rest = preferPlain(all).filter((other) => other !== digest);
+    const manifests = mergeDigests([], rest, blockDigestsMax);
     const block: Block = {
       ...(before ?? { ...text, source, digest, image: "", actor }),
       ...(isFirst && text),

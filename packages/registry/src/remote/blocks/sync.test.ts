@@ -2,9 +2,10 @@
 
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
+import { conceal } from "@sampan/oci/model";
 import { allRepositories, withSnapshot } from "../../base/index.ts";
 import { copyRecord } from "../../base/meta/copy.ts";
-import { conceal, listBlocks } from "../../content/index.ts";
+import { listBlocks } from "../../content/index.ts";
 import {
   openPlainPeer,
   openSite,
