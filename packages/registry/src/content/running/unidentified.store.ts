@@ -106,7 +106,8 @@ async function mayServe(
   pulled: RepositoryName,
 ): Promise<boolean> {
   if (lastComponent(pulled) !== lastComponent(repository)) return false;
-  if (repository === pulled || repository === `library/${pulled}`) return true;
+  // A runtime's mirror may add a prefix to the path, and a name that goes through an agent has one.
+  if (`/${repository}`.endsWith(`/${pulled}`) || pulled.endsWith(`/${repository}`)) return true;
   const projectWith = async (name: RepositoryName): Promise<Project | undefined> =>
     (await findProjects(reader, [projectOf(name) ?? []].flat()))[0];
   const own = await projectWith(repository);

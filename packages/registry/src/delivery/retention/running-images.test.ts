@@ -240,6 +240,25 @@ test("an unidentified image is kept in the members of its virtual project, and o
   deepEqual([await keptIn("team/app"), await keptIn("other/app")], [[digest], []]);
 });
 
+test("an unidentified image is kept although a mirror has changed the prefix of its path", async (t) => {
+  const site = await openSite(t);
+  for (const name of ["team", "mirror"])
+    await site.api("POST", "/projects", { project_name: name });
+  const names = ["mirror/team/app", "team/web", "team/db"];
+  for (const name of names) await site.push(`${name}:1`, name);
+  const images = ["r.test/team/app:1", "127.0.0.1:4001/r.test/team/web:1", "r.test/myteam/db:1"];
+  await runOn(
+    site,
+    "n",
+    images.map((image) => ({ digest: substituteFor(image, "one"), image })),
+  );
+  const kept = await Promise.all(names.map((name) => listRunningIn(site.store, repository(name))));
+  deepEqual(
+    kept.map(({ size }) => size),
+    [1, 1, 0],
+  );
+});
+
 test("a withdrawn signature does not count as an unidentified image", () =>
   withMeta({}, async (meta) => {
     const image = await push(meta, testImage("a"));
