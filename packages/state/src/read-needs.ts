@@ -4,14 +4,20 @@
 import type { ApiProject } from "@sampan/registry/schema";
 import type { Document } from "./document/document.ts";
 import { entriesOf, subjectOf, valueAt } from "./entries.ts";
+import type { StoredObject } from "./inventory.ts";
 import type { Kind } from "./kinds/kind.ts";
 import { label } from "./kinds/labels.ts";
 import { member } from "./kinds/members.ts";
+import { override } from "./kinds/overrides.ts";
 import { preheatInstance } from "./kinds/preheat.ts";
 import { project } from "./kinds/projects.ts";
+import { registry } from "./kinds/registries.ts";
+import { replicationPolicy } from "./kinds/replication.ts";
+import { reservedNames } from "./kinds/reserved-names.ts";
+import { robot } from "./kinds/robots.ts";
 import { customRole } from "./kinds/roles.ts";
 import { scanner } from "./kinds/scanners.ts";
-import { user } from "./kinds/users.ts";
+import { group, user } from "./kinds/users.ts";
 
 export interface Wanted {
   /** The document that will be planned. */
@@ -33,7 +39,12 @@ export const everything: Needs = { section: () => true, contents: () => true, ri
 /** Pruning keeps such an object while something inside a remaining project refers to it. */
 const usedInProjects: readonly Kind[] = [customRole, label, scanner, preheatInstance];
 
-export function needsOf({ document, prune }: Wanted, isRestricted: boolean): Needs {
+/** `read` grows as the server is read. It has `usedInProjects` before any project's contents are asked for. */
+export function needsOf(
+  { document, prune }: Wanted,
+  isRestricted: boolean,
+  read: readonly StoredObject[],
+): Needs {
   const entries = entriesOf(document);
   const listed = new Set(entries.map(({ subject }) => subject));
   const has = ({ at }: Kind) => valueAt(document, at.slice(0, 1)) !== undefined;
@@ -41,13 +52,32 @@ export function needsOf({ document, prune }: Wanted, isRestricted: boolean): Nee
   const hasMembers = entries.some(({ kind }) => kind === member);
   // Pruning also keeps an object of which the caller, or the document's author, sees only a part.
   const mayBePartlySeen = isRestricted || document.partial !== undefined;
-  const prunesUsed = prune && usedInProjects.some(has);
+  const isUnlisted = ({ kind, keys }: StoredObject) =>
+    usedInProjects.includes(kind) &&
+    has(kind) &&
+    keys[0] !== kind.builtIn &&
+    !listed.has(subjectOf(kind, keys));
+  let hasUnlisted: boolean | undefined;
+  function prunesUsed(): boolean {
+    hasUnlisted ??= prune && read.some(isUnlisted);
+    return hasUnlisted;
+  }
+  // These lists can be long. Without pruning, one that the document lacks matters only if its objects
+  // and those of the document can refer to each other.
+  const matters = new Map<Kind, boolean>([
+    [user, hasMembers],
+    [group, prune || hasMembers],
+    [robot, prune || has(project)],
+    [replicationPolicy, prune || has(registry) || has(label)],
+    [override, prune],
+    [reservedNames, prune],
+  ]);
   return {
-    section: (kind) => kind !== user || has(user) || hasMembers,
+    section: (kind) => has(kind) || (matters.get(kind) ?? true),
     contents: (kind, key) =>
       listed.has(subjectOf(kind, [key])) ||
       // Whether the registry counts as new depends on what `library` contains.
-      (kind === project && (prunesUsed || key === "library")) ||
+      (kind === project && (prunesUsed() || key === "library")) ||
       (prune && mayBePartlySeen && has(kind)),
     rights({ name, repo_count, current_user_role_id }, isRobot) {
       if (prune || granted.has(name) || listed.has(subjectOf(project, [name]))) return true;

@@ -21,7 +21,7 @@ import {
 } from "./inventory.ts";
 import { childKinds } from "./kinds/index.ts";
 import { byName, type Facts, type Kind } from "./kinds/kind.ts";
-import { project } from "./kinds/projects.ts";
+import { project, storedProjects } from "./kinds/projects.ts";
 import { customRole, hasRolesAndLimits } from "./kinds/roles.ts";
 import { readPublicSettings } from "./kinds/settings.ts";
 import { everything, type Needs, needsOf, type Wanted } from "./read-needs.ts";
@@ -61,10 +61,13 @@ export async function readDocument(
   { isRestricted = false, wanted, requestsMax = usualRequestsMax, readKind }: ReadOptions = {},
 ): Promise<Reading> {
   const api = withRequestLimit(server, requestsMax);
-  const inventory = createInventory(api, isRestricted, readKind);
   const caller = await readCaller(api);
   const projects = await list(api, "GET /projects");
-  const needs = wanted === undefined ? everything : needsOf(wanted, isRestricted);
+  const readListed: KindReader = (kind, scope) =>
+    kind === project ? storedProjects(scope, projects) : kind.read(scope);
+  const inventory = createInventory(api, isRestricted, readKind ?? readListed);
+  const needs =
+    wanted === undefined ? everything : needsOf(wanted, isRestricted, inventory.objects);
   const named = wanted?.document.projects?.map(byName) ?? [];
   const rights = isRestricted
     ? await readRights(api, { isRobot: caller === null, projects, named, needs, requestsMax })

@@ -51,7 +51,7 @@ test("the projects and robots that a document does not name cost no requests", a
   const { counts, connect, apply } = await start(context);
   const users = [{ name: "ann", email: "ann@example.com", password: { env: "SECRET" } }];
   await apply({ users, projects: [{ name: "shop", members: [{ user: "ann", role: "admin" }] }] });
-  const document: Document = { projects: [{ name: "shop" }] };
+  const document: Document = { labels: [], projects: [{ name: "shop" }] };
   async function requestsOf(user: string, prune: boolean): Promise<number> {
     counts.requests = 0;
     await readDocument(connect(user), {
@@ -73,7 +73,27 @@ test("the projects and robots that a document does not name cost no requests", a
   deepEqual(await measure(), alone);
 });
 
-test("pruning any section changes the same as if everything had been read", async (context) => {
+test("a plan of one project lists the projects once, and no unrelated long list", async (context) => {
+  const api = (await start(context)).connect();
+  const paths: string[] = [];
+  const recording: Api = {
+    url: api.url,
+    send(method, path, body) {
+      paths.push(path.replace(/\?.*/, ""));
+      return api.send(method, path, body);
+    },
+  };
+  await readDocument(recording, {
+    wanted: { document: { projects: [{ name: "shop" }] }, prune: false },
+  });
+  const long = ["/projects", "/users", "/overrides", "/reserved-names", "/replication/policies"];
+  deepEqual(
+    paths.filter((path) => long.includes(path)),
+    ["/projects"],
+  );
+});
+
+test("the plan of any section is the same as if everything had been read", async (context) => {
   const { sampan, url, connect } = await start(context);
   const host = await startEndpoint(context);
   const sample = new URL("../../src/state/testdata/everything.yaml", import.meta.url);
@@ -89,12 +109,24 @@ projects: [{name: busy, scanner: second}]`,
   const whole = await readDocument(api);
   const sections = Object.entries(whole.document).filter(([, value]) => Array.isArray(value));
   ok(sections.length > 10);
-  for (const [section] of sections) {
-    const wanted: Wanted = { document: { [section]: [] }, prune: true };
-    const [expected, actual] = [whole, await readDocument(api, { wanted })].map(
-      ({ document, facts }) => planChanges(document, wanted.document, { prune: true, facts }),
-    );
-    deepEqual(actual, expected, section);
+  for (const [section, listed] of sections) {
+    for (const [items, prune] of [
+      [[], true],
+      [[], false],
+      [listed, false],
+    ] as const) {
+      const wanted: Wanted = { document: { [section]: items }, prune };
+      const [expected, actual] = [whole, await readDocument(api, { wanted })].map(
+        ({ document, facts }) => planChanges(document, wanted.document, { prune, facts }),
+      );
+      // Only pruning reads the projects that may use such an object.
+      const mayNameMore = !prune && /^(roles|labels|scanners|preheat_instances)$/.test(section);
+      deepEqual(
+        mayNameMore ? { ...actual, unlisted: expected?.unlisted } : actual,
+        expected,
+        section,
+      );
+    }
   }
 });
 

@@ -55,7 +55,7 @@ async function registryNames(
   return new Map(names.filter(([, name]) => name !== undefined));
 }
 
-async function storedProjects(
+export async function storedProjects(
   scope: Scope,
   projects: readonly ApiProject[],
 ): Promise<Stored<Project>[]> {
