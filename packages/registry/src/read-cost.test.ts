@@ -8,15 +8,23 @@ import type { AddressInfo } from "node:net";
 import { type TestContext, test } from "node:test";
 import { admin } from "./access/api/testing/api-world.ts";
 import { type MatrixWorld, withRegistry } from "./access/api/testing/matrix-world.ts";
-import { listSchedules, startExecution, withSnapshot } from "./base/index.ts";
+import { jobTasks, listSchedules, startExecution, withSnapshot } from "./base/index.ts";
 import type { StoreCounts } from "./base/meta/testing/counting-store.ts";
-import { pushImage, repository, testImage, value } from "./base/meta/testing/meta-world.ts";
+import {
+  blobBytes,
+  pushImage,
+  repository,
+  testImage,
+  value,
+} from "./base/meta/testing/meta-world.ts";
+import { addWork } from "./content/gc/work-queue.ts";
 import { runOn } from "./content/running/testing/nodes.ts";
 import { saveTrashSettings } from "./content/trash/period/period.store.ts";
 import type { Message } from "./delivery/webhooks/formats.core.ts";
 import { listPolicies } from "./delivery/webhooks/policies.store.ts";
 import { enqueue } from "./delivery/webhooks/queues.store.ts";
 import { openExecutions } from "./remote/replication/executions/executions.store.ts";
+import { finding, pushScanned } from "./security/security-hub/testing/scanned.ts";
 
 const [few, many] = [4, 24];
 
@@ -207,25 +215,38 @@ check("a page of schedules or of a policy's executions reads only those", async 
   assert.equal((await call("GET", "/replication/executions?policy_id=999")).total, 0);
 });
 
-check("a page of jobs has the newest of them, as a filtered page has", async (scene) => {
-  const { call, store } = scene;
-  for (let at = 1; at <= many; at++) {
-    const vendor = { type: "TEST", id: at };
-    const tasks = [{ kind: "TEST", parameters: {} }];
-    value(
-      await startExecution(store, {
-        vendor,
-        trigger: "MANUAL",
-        attributes: {},
-        tasks,
-        actor: "admin",
-        nowMs: 0,
-      }),
-    );
-  }
-  const { json: whole } = await call("GET", "/jobservice/jobs?page_size=0&job_type=test");
-  await assertPages(scene, "/jobservice/jobs?page_size=3", whole);
-});
+async function addJob({ store }: Scene, id: number): Promise<void> {
+  const tasks = [{ kind: "TEST", parameters: {} }];
+  const request = { vendor: { type: "TEST", id }, attributes: {}, tasks, actor: "admin", nowMs: 0 };
+  value(await startExecution(store, { ...request, trigger: "MANUAL" }));
+}
+
+check(
+  "a page of jobs reads only the newest of them, which a filtered page has too",
+  async (scene) => {
+    const path = "/jobservice/jobs?page_size=3";
+    assert.deepEqual(await scene.growth([path], (at) => addJob(scene, at)), [none]);
+    const { json: whole } = await scene.call("GET", "/jobservice/jobs?page_size=0&job_type=test");
+    await assertPages(scene, path, whole);
+  },
+);
+
+check(
+  "the list of jobs ends after the newest thousand, across gaps in their IDs",
+  async (scene) => {
+    await addJob(scene, 1);
+    await scene.store.transact(async (transaction) => {
+      const task = (await jobTasks.get(transaction, 1)) ?? assert.fail();
+      for (let id = 100; id <= 120_000; id += 100) jobTasks.put(transaction, id, { ...task, id });
+    });
+    for (const page of [1, 334, 335]) {
+      const path = `/jobservice/jobs?page_size=3&page=${page}`;
+      const found = await scene.call("GET", path);
+      assert.equal(found.total, 1_000);
+      assert.deepEqual(found, await scene.call("GET", `${path}&job_type=test`));
+    }
+  },
+);
 
 check("members take no read for the roles that they do not have", async ({ call, growth }) => {
   const members = "/projects/team/members";
@@ -281,4 +302,147 @@ check("a page of labels reads the names, and only the records of the page", asyn
   const add = (at: number) => call("POST", "/labels", { name: `label-${many - at}`, scope: "g" });
   assert.deepEqual(await growth([path], add), [{ reads: 0, keys: 1 }]);
   await assertPages(scene, path, (await call("GET", "/labels?scope=g&page_size=0&sort=id")).json);
+});
+
+const addProject = ({ call }: Scene, at: number, metadata = {}) =>
+  call("POST", "/projects", { project_name: `project-${at}`, metadata });
+
+check("an administrator's search and a digest's nodes read no other project", async (scene) => {
+  const { call, growth } = scene;
+  await runOn(scene, "node", [testImage("one")]);
+  const paths = ["/search?q=team", `/running/images/${testImage("one").digest}`];
+  assert.deepEqual(await growth(paths, (at) => addProject(scene, at)), [none, none]);
+  const { project, repository } = (await call("GET", "/search?q=app")).json;
+  const parents = repository.map(({ project_name }: { project_name: string }) => project_name);
+  assert.deepEqual([project, parents], [[], ["library", "team"]]);
+  assert.equal((await call("GET", "/search?q=project-2")).json.project.length, 6);
+});
+
+check("an administrator's statistics read no private project", async (scene) => {
+  await addProject(scene, 0, { internal: "true" });
+  const cost = async () => {
+    await scene.call("GET", "/statistics");
+    return scene.count(() => scene.call("GET", "/statistics"));
+  };
+  const before = await cost();
+  for (let at = 1; at <= many; at++) await addProject(scene, at);
+  const after = await cost();
+  // Either request may also have summed the storage, which has far fewer blobs.
+  assert.ok(after.gets + after.rows - before.gets - before.rows < many / 2);
+  const { total_storage_consumption: _, ...counts } = (await scene.call("GET", "/statistics")).json;
+  assert.deepEqual(counts, {
+    public_project_count: 1,
+    public_repo_count: 1,
+    private_project_count: many + 2,
+    private_repo_count: 1,
+    total_project_count: many + 3,
+    total_repo_count: 2,
+  });
+});
+
+check("a page of quotas reads the projects, and only the quotas of the page", async (scene) => {
+  const path = "/quotas?name=project&page_size=3&sort=-name";
+  const growth = await scene.growth([path], (at) => addProject(scene, at));
+  assert.deepEqual(growth, [{ reads: 0, keys: 1 }]);
+  const { json: whole } = await scene.call(
+    "GET",
+    "/quotas?name=project&page_size=0&sort=-name,used.storage",
+  );
+  await assertPages(scene, path, whole);
+});
+
+check("a search of findings takes no read for each project", async (scene) => {
+  async function add(at: number): Promise<void> {
+    await addProject(scene, at);
+    await pushScanned(scene.store, `project-${at}/app:v1`, [finding("CVE-2099-1", "High", 7)]);
+  }
+  const path = "/security/vul?page_size=3";
+  assert.deepEqual(readsOf(await scene.growth([path], add)), [0]);
+  const { project_id: id } = (await scene.call("GET", "/projects/project-1")).json;
+  const { total, json } = await scene.call("GET", path);
+  assert.deepEqual([total, json[0].project_id], [many, id]);
+});
+
+check("searches take no read for each manifest without a scan", async ({ store, call, growth }) => {
+  const paths = ["/security/unscanned?project=team", "/security/packages?project=team&name=curl"];
+  const add = (at: number) => pushImage(store, repository("team/app"), testImage(`new-${at}`));
+  assert.deepEqual(readsOf(await growth(paths, add)), [0, 0]);
+  const [unscanned, packages] = await Promise.all(paths.map((path) => call("GET", path)));
+  assert.deepEqual(
+    [unscanned?.json.count, packages?.json.images.not_scanned],
+    [many + 1, many + 1],
+  );
+});
+
+check("the status of garbage collection takes no read for each row", async (scene) => {
+  const { store, call, growth } = scene;
+  const [digest = assert.fail()] = testImage("one").blobs;
+  const before = (await call("GET", "/system/gc/status")).json.condemned;
+  const add = () =>
+    store.transact(async (transaction) => {
+      addWork(transaction, "condemned", { atMs: 1, items: [{ kind: "blob", digest }] });
+    });
+  assert.deepEqual(readsOf(await growth(["/system/gc/status"], add)), [0]);
+  const { blobs, bytes } = (await call("GET", "/system/gc/status")).json.condemned;
+  assert.deepEqual([blobs - before.blobs, bytes - before.bytes], [many, many * blobBytes]);
+});
+
+async function addUser({ call }: Scene, username: string): Promise<void> {
+  const email = `${username}@example.com`;
+  await call("POST", "/users", { username, email, realname: "A", password: "Secret-word-1" });
+}
+
+check("one member is found by ID or name without reading the others", async (scene) => {
+  const { call, growth } = scene;
+  const members = "/projects/team/members";
+  async function add(at: number): Promise<void> {
+    await addUser(scene, `user-${at}`);
+    await call("POST", members, { role_id: 2, member_user: { username: `user-${at}` } });
+  }
+  await add(0);
+  const named = `${members}?entityname=user-0`;
+  const [member] = (await call("GET", named)).json;
+  assert.deepEqual(await growth([named, `${members}/${member.id}`], add), [none, none]);
+  assert.deepEqual((await call("GET", `${members}/${member.id}`)).json, member);
+  for (const name of ["User-0", "user", "admin", "%00"])
+    assert.equal((await call("GET", `${members}?entityname=${name}`)).total, 0, name);
+});
+
+check("a search of users reads the names, and only the users of the page", async (scene) => {
+  const path = "/users?page_size=3&q=username=~sEr-";
+  const add = (at: number) => addUser(scene, `${at % 2 === 0 ? "user" : "USER"}-${at}`);
+  assert.deepEqual(await scene.growth([path], add), [{ reads: 0, keys: 1 }]);
+  const { json: whole } = await scene.call(
+    "GET",
+    "/users?page_size=0&q=username=~sEr-,deleted=false",
+  );
+  await assertPages(scene, path, whole);
+});
+
+check("a page of webhooks reads only the queues of that page", async ({ call, growth }) => {
+  const path = "/projects/team/webhook/policies";
+  const targets = [{ type: "http", address: "https://hook.invalid/" }];
+  const add = (at: number) =>
+    call("POST", path, {
+      name: `hook-${at}`,
+      enabled: true,
+      event_types: ["PUSH_ARTIFACT"],
+      targets,
+    });
+  assert.deepEqual(
+    readsOf(await growth([`${path}?page_size=3`, `${path}?q=name=hook-1`], add)),
+    [0, 0],
+  );
+});
+
+check("the health checks take no read for each repository or schedule", async (scene) => {
+  async function add(at: number): Promise<void> {
+    await addProject(scene, at);
+    await pushImage(scene.store, repository(`project-${at}/app`), testImage("one"));
+    const { project_id: ref } = (await scene.call("GET", `/projects/project-${at}`)).json;
+    const trigger = { kind: "Schedule", settings: { cron: "0 0 0 1 1 *" } };
+    const scope = { level: "project", ref };
+    await scene.call("POST", "/retentions", { algorithm: "or", rules: [], trigger, scope });
+  }
+  assert.deepEqual(readsOf(await scene.growth(["/system/health?refresh=true"], add)), [0]);
 });

@@ -318,6 +318,7 @@ export {
   isGenerated,
   mayAttach,
   originIn,
+  withoutGenerated,
 } from "./manifests/lazy-copies.ts";
 export { chartRows, isChart, pushTimeRows } from "./manifests/list-rows.ts";
 export {

@@ -5,7 +5,7 @@ import type { ApiReplicationExecution, ApiReplicationTask } from "@sampan/regist
 import { CommandFailure } from "../../failure.ts";
 import { rejectUnused } from "../../input.ts";
 import { printable, printJson, printTable, warn } from "../../output.ts";
-import { findIn, pagesOf, printList } from "../client/lists.ts";
+import { findIn, pagesOf, printRows, readAll } from "../client/lists.ts";
 import { printDone } from "../client/results.ts";
 import type { ServerClient } from "../client/server-client.ts";
 import { wholeSeconds } from "../client/times.ts";
@@ -136,6 +136,20 @@ async function readExecution(server: ServerClient, id: number | string): Promise
   return body;
 }
 
+/** Asks only for the policies that `names` lacks. A deleted one gets an entry without a name. */
+async function addPolicyNames(
+  server: ServerClient,
+  page: readonly Execution[],
+  names: Map<number | undefined, string | undefined>,
+): Promise<void> {
+  const ids = [...new Set(page.flatMap(({ policy_id }) => policy_id ?? [])).difference(names)];
+  if (ids.length === 0) return;
+  for (const id of ids) names.set(id, undefined);
+  const query = { q: `id={${ids.join(" ")}}` };
+  for (const { id, name } of await readAll(server, "GET /replication/policies", { query }))
+    names.set(id, name);
+}
+
 const executions = verb({
   name: "executions",
   words: { "[POLICY]": "the name or ID of a policy; default: all" },
@@ -145,11 +159,15 @@ const executions = verb({
   async run(call, given?: string) {
     const policy = given === undefined ? undefined : await findPolicy(call.server, given);
     const names = new Map<number | undefined, string | undefined>();
-    for await (const page of pagesOf(call.server, "GET /replication/policies")) {
-      for (const { id, name } of page) names.set(id, name);
+    if (policy !== undefined) names.set(policy.id, policy.name);
+    async function* pages(): AsyncGenerator<readonly Execution[]> {
+      const query = { policy_id: policy?.id };
+      for await (const page of pagesOf(call.server, "GET /replication/executions", { query })) {
+        await addPolicyNames(call.server, page, names);
+        yield page;
+      }
     }
-    await printList(call, "GET /replication/executions", {
-      query: { policy_id: policy?.id },
+    await printRows(call, pages(), {
       plural: "replication executions",
       name: ({ id }) => id,
       columns: {

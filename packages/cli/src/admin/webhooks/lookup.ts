@@ -21,7 +21,9 @@ export type Webhook = Awaited<ReturnType<typeof findWebhook>>;
 export async function findWebhook({ server }: Call, project: string, name: string) {
   const { route: owner, params } = webhookOwner(project);
   const list = `${owner}/webhook/policies` as const;
-  const policy = await findIn(server, `GET ${list}`, { params }, (each) => each.name === name);
+  // Other characters can have a meaning in `q`.
+  const query = { q: /^[\w.-]+$/.test(name) ? `name=${name}` : undefined };
+  const policy = await findIn(server, `GET ${list}`, { params, query }, (it) => it.name === name);
   if (policy !== null)
     return { route: `${list}/:policy` as const, params: { ...params, policy: policy.id }, policy };
   throw new CommandFailure(

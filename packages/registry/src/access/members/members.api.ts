@@ -40,6 +40,7 @@ import {
   idOf,
   listGroupMembers,
   listMembers,
+  listMembersNamed,
   type MemberFailure,
   type MemberRef,
   memberIdOf,
@@ -81,13 +82,13 @@ export const memberRoutes = [
       query: listQuery,
       reply: arrayOf(memberSchema),
     },
-    /** Lists members by name. It reads all of them, as a project has at most `membersMax`. */
+    /** Lists members by name. Without a name it reads all of them, as a project has at most `membersMax`. */
     async handle(context, request) {
       const project = projectIn(request);
       const { query } = request;
       const wanted = query.entityname ?? "";
       return read(context, async (reader) => {
-        const found = (await namedMembers(reader, project)).filter(
+        const found = (await namedMembers(reader, project, wanted)).filter(
           ({ name, dn }) => wanted === "" || name === wanted || (dn !== "" && isSameDn(dn, wanted)),
         );
         const body = await Promise.all(
@@ -154,11 +155,15 @@ export const memberRoutes = [
   }),
 ];
 
+/** If `wanted` is not empty, it may leave out the users with other names. */
 async function namedMembers(
   reader: Reader,
   project: Project,
+  wanted: string,
 ): Promise<(MemberRef & NamedMember)[]> {
-  const members = await listMembers(reader, project.name);
+  const members = await (wanted === ""
+    ? listMembers(reader, project.name)
+    : listMembersNamed(reader, project.name, wanted));
   const names = await findUserNames(
     reader,
     members.map(({ userId }) => userId),

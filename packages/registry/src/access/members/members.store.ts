@@ -30,7 +30,7 @@ import { reservedNameOf } from "../groups/group.core.ts";
 import { findGroupById, groupRecords } from "../groups/group-records.store.ts";
 import { findCustomRole, findRoleName, roleRecords } from "../roles/role-records.store.ts";
 import { userIds, userRecords } from "../users/tables.store.ts";
-import { findUserById } from "../users/users.store.ts";
+import { findUserById, userNameCharsMax } from "../users/users.store.ts";
 import {
   type MemberRecord,
   type MembershipId,
@@ -76,6 +76,21 @@ export async function listMembers(reader: Reader, project: ProjectName): Promise
   const range = memberRecords.range({ project, kind: "user" });
   const rows = await memberRecords.readable.scan(reader, range, { limit: membersMax });
   return rows.map(({ id, value }) => memberIn(id.id, value));
+}
+
+/** Returns the members that can have this user name: one at most, or all if its user is unreadable. */
+export async function listMembersNamed(
+  reader: Reader,
+  project: ProjectName,
+  name: string,
+): Promise<Member[]> {
+  // A key cannot have a zero byte.
+  if (name.includes("\0") || name.length > userNameCharsMax) return [];
+  const user = await userRecords.withFallback("unreadable").get(reader, name);
+  if (user === "unreadable") return listMembers(reader, project);
+  if (user === null) return [];
+  const record = await memberRecords.readable.get(reader, { project, kind: "user", id: user.id });
+  return record === null ? [] : [memberIn(user.id, record)];
 }
 
 export interface GroupMember extends Assignment {
@@ -339,12 +354,17 @@ export function memberIdOf(member: MemberRef & Pick<Assignment, "memberId">): nu
   );
 }
 
-/** No index exists, so it reads the project's members. */
+/** An ID that does not follow from the user's or group's has no index, and takes a read of all members. */
 export async function findMemberById(
   reader: Reader,
   project: ProjectName,
   id: number,
 ): Promise<MemberRef | null> {
+  const likely = id > groupMemberIdBase ? { groupId: id - groupMemberIdBase } : { userId: id };
+  const record = isSequenceNumber(idOf(likely))
+    ? await memberRecords.readable.get(reader, membershipOf({ ...likely, project }))
+    : null;
+  if (record !== null && memberIdOf({ ...likely, ...assignmentIn(record) }) === id) return likely;
   const user = (await listMembers(reader, project)).find((each) => memberIdOf(each) === id);
   if (user !== undefined) return { userId: user.userId };
   const group = (await listGroupMembers(reader, project)).find((each) => memberIdOf(each) === id);

@@ -42,6 +42,7 @@ import {
   type External,
   findUserById,
   findUsers,
+  findUsersIgnoringCase,
   isAdministrator,
   type User,
   type UserChangeFailure,
@@ -235,6 +236,12 @@ function usersOf(reader: Snapshot): Listing<User> {
     ],
     filtered: (users) => users.map(filtered),
     page: (page) => findUsers(reader, page),
+    async indexed({ conditions: [only, ...more], keys, ...page }) {
+      const isByName = keys.every(({ field, descending }) => field === "username" && !descending);
+      if (only?.field !== "username" || only.type !== "has" || more.length > 0 || !isByName)
+        return null;
+      return await findUsersIgnoringCase(reader, { part: only.value, ...page });
+    },
   };
 }
 

@@ -12,6 +12,7 @@ import {
   idSequences,
   isSequenceNumber,
   lineUpForNumber,
+  listIds,
   readable,
   reserveNumber,
   runTransaction,
@@ -112,6 +113,19 @@ export async function listUsers(
   const users = readableUsers(entries.slice(0, page.limit).map(({ value }) => value));
   const last = entries.length > page.limit ? entries[page.limit - 1] : undefined;
   return { users, next: last ? userRecords.idOf(last.key) : null };
+}
+
+/** The store cannot ignore case, so this reads all names, but only the users of the page. */
+export async function findUsersIgnoringCase(
+  reader: Snapshot,
+  { part, skip, limit }: { readonly part: string; readonly skip: number; readonly limit: number },
+): Promise<FoundUsers> {
+  const wanted = part.toLowerCase();
+  const names = (await listIds(reader, userRecords))
+    .filter((name) => name.toLowerCase().includes(wanted))
+    .sort();
+  const keys = names.slice(skip, skip + limit).map(userRecords.key);
+  return { items: readableUsers(await reader.getMany(keys)), total: names.length };
 }
 
 function readableUsers(values: readonly (Uint8Array | null)[]): User[] {

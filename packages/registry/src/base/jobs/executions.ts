@@ -2,9 +2,9 @@
 // and it is deleted once there are enough newer ones.
 
 import { assert, err, ok, type Result } from "@sampan/env";
-import type { Reader, Store, Transaction } from "@sampan/kv/txn";
+import type { Reader, Snapshot, Store, Transaction } from "@sampan/kv/txn";
 import { type Actor, emitJobEvent } from "../events/actor.ts";
-import type { PageWindow } from "../meta/id-page.ts";
+import { idPage, type PageWindow } from "../meta/id-page.ts";
 import { type Attempt, type CommitFailure, runTransaction } from "../meta/outcome.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 import { executionStatus, isFinal, noTasks } from "./jobs.core.ts";
@@ -202,14 +202,22 @@ export async function listRecentTasks(reader: Reader, limit: number): Promise<Ta
 
 /** Returns a page of the newest `recentMax` tasks. A damaged task is counted, but left out. */
 export async function pageRecentTasks(
-  reader: Reader,
+  reader: Snapshot,
   recentMax: number,
   { skip, limit }: Omit<PageWindow, "reverse">,
 ): Promise<{ items: Task[]; total: number }> {
-  // A count would step over all older tasks too.
-  const ids = await jobTasks.scanIds(reader, jobTasks.range(), { limit: recentMax, reverse: true });
-  const found = await jobTasks.readable.getMany(reader, ids.slice(skip, skip + limit));
-  return { items: found.filter((task) => task !== null), total: ids.length };
+  const all = jobTasks.range();
+  const [newest = 0] = await jobTasks.scanIds(reader, all, { limit: 1, reverse: true });
+  const window = { skip, limit: Math.max(0, Math.min(limit, recentMax - skip)), reverse: true };
+  // A count of the whole table would step over all older tasks. Deleted tasks leave gaps in the IDs.
+  for (let span = 2 * recentMax; ; span *= 8) {
+    const first = Math.max(0, newest - span);
+    const range = { ...all, start: jobTasks.key(first) };
+    const { ids, total } = await idPage(reader, jobTasks, range, window);
+    if (total < recentMax && first > 0) continue;
+    const found = await jobTasks.readable.getMany(reader, ids);
+    return { items: found.filter((task) => task !== null), total: Math.min(total, recentMax) };
+  }
 }
 
 /** Stops pending tasks, and signals running ones, in any process, to stop soon. */

@@ -1,6 +1,7 @@
 // Counts the items in the garbage collector's queues.
 
 import type { Reader } from "@sampan/kv/txn";
+import type { Digest } from "@sampan/oci/model";
 import { blobRecords } from "../blobs/blob-records.ts";
 import { readBlobUses } from "../blobs/blob-uses.ts";
 import { type CollectionStage, listWork, type WorkRow } from "./work-queue.ts";
@@ -27,7 +28,7 @@ export async function countWork(reader: Reader, stage: CollectionStage): Promise
   for (let page = 0; page < pagesMax; page += 1) {
     const rows: WorkRow[] = await listWork(reader, stage, { after, limit: rowsPage });
     status.oldestMs ??= rows[0]?.atMs ?? null;
-    for (const row of rows) await count(reader, row, status);
+    await count(reader, stage, rows, status);
     after = rows.at(-1)?.key ?? null;
     if (rows.length < rowsPage) return { ...status, isWhole: true };
   }
@@ -36,21 +37,29 @@ export async function countWork(reader: Reader, stage: CollectionStage): Promise
 
 async function count(
   reader: Reader,
-  { items, stage }: WorkRow,
+  stage: CollectionStage,
+  rows: readonly WorkRow[],
   status: { links: number; blobs: number; manifests: number; bytes: number },
 ): Promise<void> {
-  let digests = items.filter(({ kind }) => kind === "blob").map(({ digest }) => digest);
-  if (stage === "freed") {
-    // An entry of the recycle bin releases all its blobs, including those that are still in use.
-    const uses = await readBlobUses(reader, digests);
-    digests = [...uses]
-      .filter(([, use]) => use.isWhole && use.naming.size === 0 && !use.isLeased)
-      .map(([digest]) => digest);
-  }
+  const items = rows.flatMap((row) => row.items);
+  const digests = stage === "freed" ? await unusedBlobsOf(reader, rows) : rows.flatMap(blobsOf);
   for (const blob of await blobRecords.readable.getMany(reader, digests)) {
     status.bytes += blob?.bytes ?? 0;
   }
   status.blobs += digests.length;
   status.links += items.filter(({ kind }) => kind === "link").length;
   status.manifests += items.filter(({ kind }) => kind === "content").length;
+}
+
+const blobsOf = ({ items }: WorkRow): Digest[] =>
+  items.filter(({ kind }) => kind === "blob").map(({ digest }) => digest);
+
+/** An entry of the recycle bin releases all its blobs, including those that are still in use. */
+async function unusedBlobsOf(reader: Reader, rows: readonly WorkRow[]): Promise<Digest[]> {
+  const digests = rows.flatMap((row) => [...new Set(blobsOf(row))]);
+  const uses = await readBlobUses(reader, new Set(digests));
+  return digests.filter((digest) => {
+    const use = uses.get(digest);
+    return use?.isWhole === true && use.naming.size === 0 && !use.isLeased;
+  });
 }

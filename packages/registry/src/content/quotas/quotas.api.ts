@@ -16,6 +16,7 @@ import {
   pagedReply,
   pageOf,
   pageQuery,
+  parseSortKeys,
   read,
   reply,
   route,
@@ -108,38 +109,53 @@ interface Row {
 const hardOf = ({ quota }: Row) =>
   quota.hardBytes === unlimitedBytes ? Number.POSITIVE_INFINITY : quota.hardBytes;
 
+type Named = Pick<Row, "project">;
+
+/** These sorts need no quota, so only those of the page are read. */
+const projectFields = {
+  name: ({ project }: Named) => project.name,
+  creation_time: ({ project }: Named) => project.createdMs,
+};
+
 const sortFields = {
-  name: ({ project }: Row) => project.name,
+  ...projectFields,
   "hard.storage": hardOf,
   "used.storage": ({ quota }: Row) => quota.usedBytes,
-  creation_time: ({ project }: Row) => project.createdMs,
   update_time: (row: Row) => updatedMs(row),
 };
+
+const defaultSort = "-creation_time";
 
 async function list(
   context: Context,
   request: ApiRequest<unknown, ListQuery>,
 ): Promise<ListReply<ApiQuota>> {
   const { query, url } = request;
-  const sort = comparatorOf(query.sort, sortFields, "-creation_time");
+  const sort = comparatorOf(query.sort, sortFields, defaultSort);
+  const keys = parseSortKeys(query.sort, Object.keys(sortFields));
+  const byProject = keys.every(({ field }) => field in projectFields)
+    ? comparatorOf(query.sort, projectFields, defaultSort)
+    : null;
   return read(context, async (reader) => {
-    const asked = await askedProjects(reader, query);
-    const projects = asked.filter(({ name }) => containsIgnoringCase(name, query.name ?? ""));
-    const quotas = await readQuotas(
-      reader,
-      projects.map(({ name }) => name),
-    );
-    const rows = projects.flatMap((project, index) => {
-      const quota = quotas[index];
-      return quota === undefined ? [] : [{ project, quota }];
-    });
-    const page = [...pageOf(rows.sort(sort), query)];
-    for (const [index, { project }] of page.slice(0, recountedMax).entries()) {
-      page[index] = { project, quota: await readQuota(reader, project.name) };
-    }
-    const body = page.sort(sort).map(apiQuota);
-    return pagedReply(url, query, { total: rows.length, body });
+    const found = (await askedProjects(reader, query))
+      .filter(({ name }) => containsIgnoringCase(name, query.name ?? ""))
+      .map((project) => ({ project }));
+    const page = byProject
+      ? await withQuotas(reader, pageOf(found.sort(byProject), query))
+      : pageOf((await withQuotas(reader, found)).sort(sort), query);
+    const recounted = page.map(async ({ project, quota }, at) => ({
+      project,
+      quota: at < recountedMax ? await readQuota(reader, project.name) : quota,
+    }));
+    const body = (await Promise.all(recounted)).sort(sort).map(apiQuota);
+    return pagedReply(url, query, { total: found.length, body });
   });
+}
+
+async function withQuotas(reader: Snapshot, rows: readonly Named[]): Promise<Row[]> {
+  const names = rows.map(({ project }) => project.name);
+  const quotas = await readQuotas(reader, names);
+  return rows.flatMap(({ project }, at) => (quotas[at] ? { project, quota: quotas[at] } : []));
 }
 
 async function askedProjects(reader: Snapshot, query: ListQuery): Promise<Project[]> {

@@ -5,6 +5,7 @@
 // A deleted repository is condemned first, because a push in flight may have seen it live and still
 // commit. The record is removed only when no such push can remain.
 
+import { forEachConcurrently } from "@sampan/env/async";
 import type { Range, Reader, Snapshot } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import {
@@ -176,6 +177,8 @@ export async function pageRepositories(
   return { repositories, total };
 }
 
+const countsAtOnce = 32;
+
 /** Like `pageRepositories`, but returns only the names. */
 export async function pageRepositoryNames(
   reader: Snapshot,
@@ -185,7 +188,7 @@ export async function pageRepositoryNames(
     project,
     range: repositoriesRange(project?.name ?? null, null),
   }));
-  // The order does not matter for a plain count.
+  // The order does not matter for a plain count, so its reads share their round trips.
   if (limit > 0) ranges.sort((a, b) => Buffer.compare(a.range.start, b.range.start));
   const bytes = part === null ? null : Buffer.from(part, "utf8");
   const which = {
@@ -194,20 +197,20 @@ export async function pageRepositoryNames(
   };
   const keys: Uint8Array[] = [];
   let total = 0;
-  for (const { project, range } of ranges) {
+  await forEachConcurrently(ranges, limit > 0 ? 1 : countsAtOnce, async ({ project, range }) => {
     if (project !== null && !project.repositories.all) {
       for await (const name of filteredNames(reader, project)) {
         if (!name.includes(part ?? "")) continue;
         if (total >= skip && keys.length < limit) keys.push(repositoryRecords.key(name));
         total += 1;
       }
-      continue;
+      return;
     }
     const window = { skip: Math.max(0, skip - total), limit: limit - keys.length };
     const counted = await reader.count(range, { ...which, ...window });
     keys.push(...counted.keys);
     total += counted.total;
-  }
+  });
   return { names: keys.map(repositoryRecords.idOf), total };
 }
 

@@ -129,8 +129,9 @@ async function digestReply(
 ): Promise<ApiReply<ApiRunningNodes>> {
   const artifacts = (await findHolders(reader, [digest]))[0]?.artifacts ?? [];
   if (artifacts.length === 0) return nodesReply(reader, request, [digest]);
+  const projects = artifacts.flatMap(({ repository }) => projectOf(repository) ?? []);
   const mayRead = repositoryTest(
-    await reachableProjects(reader, request.identity, ["artifact:read"]),
+    await reachableProjects(reader, request.identity, ["artifact:read"], projects),
   );
   const artifact = artifacts.find(({ repository }) => mayRead(repository));
   if (artifact !== undefined)

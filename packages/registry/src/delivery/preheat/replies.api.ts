@@ -1,6 +1,6 @@
 // The responses that the preheat routes share.
 
-import type { Result } from "@sampan/env";
+import { err, ok, type Result } from "@sampan/env";
 import {
   type ApiReply,
   type ApiRequest,
@@ -9,6 +9,7 @@ import {
   failed,
   type ListReply,
   matcherOf,
+  type Page,
   type PageQuery,
   pagedReply,
   pageOf,
@@ -39,14 +40,24 @@ export function replyTo(
 
 type Fields<Field extends string> = Partial<Record<Field, string | number | boolean>>;
 
-/** Filters and sorts by `fields`, and returns one page. Without `sort`, the order stays. */
 export function listReply<Field extends string, Item extends Fields<Field>>(
   { query, url }: ApiRequest<unknown, PageQuery>,
   items: readonly Item[],
   fields: readonly Field[],
 ): ListReply<Item> {
+  const page = selectPage(query, items, fields);
+  if (!page.ok) return page.error;
+  return pagedReply(url, query, { total: page.value.total, body: page.value.items });
+}
+
+/** Filters and sorts by `fields`, and returns one page. Without `sort`, the order stays. */
+export function selectPage<Field extends string, Item extends Fields<Field>>(
+  query: PageQuery,
+  items: readonly Item[],
+  fields: readonly Field[],
+): Result<Page<Item>, ApiReply> {
   const filter = parseFilter(query.q, fields);
-  if (!filter.ok) return failed("bad-request", filter.error);
+  if (!filter.ok) return err(failed("bad-request", filter.error));
   const isWanted = matcherOf(filter.value);
   const found = items.filter((item: Fields<Field>) =>
     isWanted(Object.fromEntries(fields.map((field) => [field, item[field] ?? null]))),
@@ -56,5 +67,5 @@ export function listReply<Field extends string, Item extends Fields<Field>>(
     return typeof value === "string" ? value : Number(value ?? 0);
   };
   found.sort(comparatorOf(query.sort, Object.fromEntries(fields.map((f) => [f, keyOf(f)]))));
-  return pagedReply(url, query, { total: found.length, body: pageOf(found, query) });
+  return ok({ items: pageOf(found, query), total: found.length });
 }

@@ -9,6 +9,7 @@ import {
   type Context,
   commitFailed,
   failed,
+  pagedReply,
   projectIn,
   projectParams,
   read,
@@ -40,7 +41,7 @@ import {
   webhookPolicyRequestSchema,
   webhookPolicySchema,
 } from "../../base/index.ts";
-import { listQuery, listReply, replyTo } from "../preheat/replies.api.ts";
+import { listQuery, replyTo, selectPage } from "../preheat/replies.api.ts";
 import { hideAddress, revealAddress } from "./hidden-addresses.ts";
 import { deletePolicy, findPolicy, listPolicies, savePolicy } from "./policies.store.ts";
 import {
@@ -68,6 +69,17 @@ export const policyParams = pathParams({
   policy: { type: "integer" },
 });
 
+/** A list can be filtered and sorted by these. */
+const listedFields = [
+  "id",
+  "name",
+  "description",
+  "creator",
+  "enabled",
+  "creation_time",
+  "update_time",
+] as const;
+
 export const audit: Audit = {
   resource: "webhook-policy",
   state: viaRoute("GetWebhookPolicyOfProject"),
@@ -80,23 +92,18 @@ export const policyRoutes = [
     path: `${webhookPath}/policies`,
     access: { project: "notification-policy:list" },
     schema: { params: projectParams, query: listQuery, reply: arrayOf(webhookPolicySchema) },
-    async handle(context, request) {
-      const items = await read(context, async (reader) => {
-        const policies = await listPolicies(reader, scopeOf(request));
-        return await Promise.all(
-          policies.reverse().map((policy) => apiPolicy(context, reader, policy)),
+    handle: (context, request) =>
+      read(context, async (reader) => {
+        const policies = (await listPolicies(reader, scopeOf(request))).reverse();
+        const listed = policies.map((policy) => ({ ...listedFieldsOf(policy), policy }));
+        const page = selectPage(request.query, listed, listedFields);
+        if (!page.ok) return page.error;
+        const { items, total } = page.value;
+        const body = await Promise.all(
+          items.map(({ policy }) => apiPolicy(context, reader, policy)),
         );
-      });
-      const times = ["creation_time", "update_time"] as const;
-      return listReply(request, items, [
-        "id",
-        "name",
-        "description",
-        "creator",
-        "enabled",
-        ...times,
-      ]);
-    },
+        return pagedReply<ApiWebhookPolicy>(request.url, request.query, { total, body });
+      }),
   }),
   route({
     operation: "CreateWebhookPolicyOfProject",
@@ -201,23 +208,25 @@ async function apiTarget(
   };
 }
 
+function listedFieldsOf(policy: Policy): Pick<ApiWebhookPolicy, (typeof listedFields)[number]> {
+  const { id, name, description, creator, enabled } = policy;
+  const times = {
+    creation_time: isoTime(policy.createdMs),
+    update_time: isoTime(policy.updatedMs),
+  };
+  return { id, name, description, creator, ...times, enabled };
+}
+
 async function apiPolicy(
   context: Context,
   reader: Reader,
   policy: Policy,
 ): Promise<ApiWebhookPolicy> {
-  const { id, name, description, creator, enabled } = policy;
   return {
-    id,
-    name,
-    description,
+    ...listedFieldsOf(policy),
     project_id: policy.projectId,
     targets: await Promise.all(policy.targets.map((target) => apiTarget(context, reader, target))),
     event_types: [...policy.eventTypes],
-    creator,
-    creation_time: isoTime(policy.createdMs),
-    update_time: isoTime(policy.updatedMs),
-    enabled,
   };
 }
 

@@ -1,6 +1,5 @@
 // Checks the outcome of scheduled jobs.
 
-import { forEachConcurrently } from "@sampan/env/async";
 import type { HealthCheck, Problem } from "@sampan/env/health";
 import type { Reader } from "@sampan/kv/txn";
 import {
@@ -15,7 +14,6 @@ import {
 } from "../../base/index.ts";
 import { findPolicy, retentionJob } from "../../delivery/index.ts";
 
-const readTogetherMax = 500;
 /** The schedules whose history is read, and the executions of each. */
 const historiesMax = 200;
 const executionsMax = 20;
@@ -38,11 +36,13 @@ export const scheduleFailed: HealthCheck<CheckDeps> = {
     withSnapshot(store, async (reader) => {
       const failed: Schedule[] = [];
       const undecided: Schedule[] = [];
-      await forEachConcurrently(await listSchedules(reader), readTogetherMax, async (schedule) => {
-        const last = await jobExecutions.get(reader, schedule.lastExecution);
-        if (last === null || last.status === "Success") return;
-        (last.status === "Error" ? failed : undecided).push(schedule);
-      });
+      const schedules = await listSchedules(reader);
+      const ids = schedules.map(({ lastExecution }) => lastExecution);
+      const executions = await jobExecutions.getMany(reader, ids);
+      for (const [at, schedule] of schedules.entries()) {
+        const status = executions[at]?.status ?? "Success";
+        if (status !== "Success") (status === "Error" ? failed : undecided).push(schedule);
+      }
       const suspects = [...failed, ...undecided].slice(0, historiesMax);
       return (await Promise.all(suspects.map((each) => problemsOf(reader, each)))).flat();
     }),

@@ -2,7 +2,6 @@
 
 import type { Snapshot } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import type { XStatic } from "typebox/schema";
 import {
   type ApiReply,
   type ApiRequest,
@@ -21,8 +20,10 @@ import {
   type ApiSearchRepository,
   type ApiStatistic,
   isoTime,
+  listPublicProjects,
   type Project,
   type ProjectName,
+  pageProjects,
   projectOf,
   searchSchema,
   statisticSchema,
@@ -59,18 +60,8 @@ export const overviewRoutes = [
     path: "/api/v2.0/search",
     access: "anyone",
     schema: { query: searchQuery, reply: searchSchema },
-    async handle(context, request) {
-      const { identity, query } = request;
-      return read(context, async (reader) => {
-        const seen = await seenProjects(reader, identity);
-        const projects = seen.filter(({ name }) => name.includes(query.q)).slice(0, foundMax);
-        const body: ApiSearch = {
-          project: await apiProjects(reader, projects, identity),
-          repository: await findRepositories(reader, seen, request),
-        };
-        return reply(200, body);
-      });
-    },
+    handle: (context, { identity, query }) =>
+      read(context, async (reader) => reply(200, await search(reader, identity, query.q))),
   }),
 ];
 
@@ -79,44 +70,51 @@ async function statistics(
   { identity }: ApiRequest,
   { storageTotal }: OverviewDeps,
 ): Promise<ApiReply<ApiStatistic>> {
-  const admin = isAdmin(identity);
-  const storage = admin ? await storageTotal.read() : { bytes: 0, ageMs: 0 };
+  if (!isAdmin(identity)) return reply(200, await read(context, (at) => countSeen(at, identity)));
+  const storage = await storageTotal.read();
   const summedMs = Math.round(context.env.clock.now() - storage.ageMs);
-  return read(context, async (reader) => {
-    const seen = await seenProjects(reader, identity);
-    const open = seen.filter((project) => project.public);
-    const closed = await closedOf(reader, seen, identity);
-    const openRepositories = await countIn(reader, open);
-    const closedRepositories = admin
-      ? (await countIn(reader, null)) - openRepositories
-      : await countIn(reader, closed);
-    const body: ApiStatistic = {
-      public_project_count: open.length,
-      public_repo_count: openRepositories,
-      private_project_count: closed.length,
-      private_repo_count: closedRepositories,
-      total_project_count: admin ? seen.length : 0,
-      total_repo_count: admin ? openRepositories + closedRepositories : 0,
-      total_storage_consumption: storage.bytes,
-      ...(storage.ageMs > currentMsMax && { sampan_storage_time: isoTime(summedMs) }),
-    };
-    return reply(200, body);
+  return reply(200, {
+    ...(await read(context, (reader) => countAll(reader, identity))),
+    total_storage_consumption: storage.bytes,
+    ...(storage.ageMs > currentMsMax && { sampan_storage_time: isoTime(summedMs) }),
   });
 }
 
-/**
- * Returns all private projects for an administrator, and otherwise those the user is a member of.
- */
-async function closedOf(
-  reader: Snapshot,
-  seen: readonly ReachableProject[],
-  identity: Identity,
-): Promise<readonly ReachableProject[]> {
-  const closed = seen.filter((project) => !project.public);
-  if (isAdmin(identity)) return closed;
-  if (identity.type !== "user") return [];
-  const own = new Set((await listRoles(reader, identity)).map(({ project }) => project));
-  return closed.filter(({ name }) => own.has(name));
+/** Reads no private project, because the store counts all and the rest are private. */
+async function countAll(reader: Snapshot, admin: Identity) {
+  const [listed, projects, repositories] = await Promise.all([
+    listPublicProjects(reader).then((names) => seenProjects(reader, admin, names)),
+    pageProjects(reader, { part: null, skip: 0, limit: 0 }),
+    countIn(reader, null),
+  ]);
+  const open = listed.filter((project) => project.public);
+  const openRepositories = await countIn(reader, open);
+  return {
+    public_project_count: open.length,
+    public_repo_count: openRepositories,
+    private_project_count: projects.total - open.length,
+    private_repo_count: repositories - openRepositories,
+    total_project_count: projects.total,
+    total_repo_count: repositories,
+  };
+}
+
+/** A private project counts only for its members. The totals are for administrators. */
+async function countSeen(reader: Snapshot, identity: Identity): Promise<ApiStatistic> {
+  const seen = await seenProjects(reader, identity);
+  const roles = identity.type === "user" ? await listRoles(reader, identity) : [];
+  const own = new Set(roles.map(({ project }) => project));
+  const open = seen.filter((project) => project.public);
+  const closed = seen.filter((project) => !project.public && own.has(project.name));
+  return {
+    public_project_count: open.length,
+    public_repo_count: await countIn(reader, open),
+    private_project_count: closed.length,
+    private_repo_count: await countIn(reader, closed),
+    total_project_count: 0,
+    total_repo_count: 0,
+    total_storage_consumption: 0,
+  };
 }
 
 /** Counts the repositories of the projects, or of all projects if `projects` is null. */
@@ -131,21 +129,22 @@ async function countIn(
 /** Results per kind. A client that reaches the limit must narrow its search. */
 const foundMax = 1_000;
 
-async function findRepositories(
-  reader: Snapshot,
-  seen: readonly ReachableProject[],
-  { identity, query }: ApiRequest<unknown, XStatic<typeof searchQuery>>,
-): Promise<ApiSearchRepository[]> {
-  if (seen.length === 0) return [];
-  const { names } = await pageRepositoryNames(reader, {
-    projects: isAdmin(identity) ? null : seen,
-    part: query.q,
-    skip: 0,
-    limit: foundMax,
-  });
-  const byName = new Map(seen.map((project) => [project.name, project]));
-  const shown = names.map((name) => apiFound(reader, name, byName));
-  return (await Promise.all(shown)).flat();
+async function search(reader: Snapshot, identity: Identity, part: string): Promise<ApiSearch> {
+  const page = { part, skip: 0, limit: foundMax };
+  // For an administrator, the store searches the names, and only the matches are read.
+  const seen = isAdmin(identity) ? null : await seenProjects(reader, identity);
+  const [candidates, { names }] = await Promise.all([
+    seen ?? pageProjects(reader, page).then(({ projects }) => projects),
+    pageRepositoryNames(reader, { projects: seen, ...page }),
+  ]);
+  const found = candidates.filter(({ name }) => name.includes(part)).slice(0, foundMax);
+  const parents = names.flatMap((name) => projectOf(name) ?? []);
+  const projects = seen ?? (await seenProjects(reader, identity, parents));
+  const byName = new Map(projects.map((project) => [project.name, project]));
+  return {
+    project: await apiProjects(reader, found, identity),
+    repository: (await Promise.all(names.map((name) => apiFound(reader, name, byName)))).flat(),
+  };
 }
 
 async function apiFound(

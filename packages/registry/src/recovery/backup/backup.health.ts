@@ -11,9 +11,9 @@ import {
 import type { Reader, Snapshot } from "@sampan/kv/txn";
 import {
   type ApiBackupSchedule,
-  findProject,
   masterKeysOf,
   projectOf,
+  projectRecords,
   withSnapshot,
 } from "../../base/index.ts";
 import { listRepositories } from "../../content/index.ts";
@@ -130,11 +130,12 @@ function isOnSchedule(schedule: ApiBackupSchedule | undefined, nowMs: number): b
 async function findFirstPushMs(reader: Snapshot): Promise<number> {
   const cursor = { project: null, after: null, limit: sampledRepositories };
   const { repositories, more } = await listRepositories(reader, cursor);
-  const names = repositories.map(({ name }) => projectOf(name));
-  const projects = await Promise.all(
-    names.map((name) => (name === null ? null : findProject(reader, name))),
+  const names = more ? [] : [...new Set(repositories.flatMap(({ name }) => projectOf(name) ?? []))];
+  const projects = await projectRecords.getMany(reader, names);
+  const caches = new Set<string | null>(
+    names.filter((_, at) => projects[at]?.registryId !== undefined),
   );
-  const own = repositories.filter((_, index) => more || projects[index]?.registryId === undefined);
+  const own = repositories.filter(({ name }) => !caches.has(projectOf(name)));
   return Math.min(...own.map(({ createdMs }) => createdMs));
 }
 

@@ -12,7 +12,9 @@ import {
   type ManifestOf,
   manifestKey,
   manifestLinks,
+  withoutGenerated,
 } from "../../content/index.ts";
+import { areRunnableImages } from "../scanning/scans/runnable-images.store.ts";
 import type { CurrentImage } from "./excerpt-cache.ts";
 import { pagesOfOnly, type ScanSource, withFeed } from "./scanned-images.ts";
 
@@ -29,6 +31,8 @@ export interface ListedManifest extends ManifestOf {
   /** Null unless it is an image with a result. */
   readonly scanned: CurrentImage | null;
   readonly hasAllLayers: boolean;
+  /** Null if the manifest is scanned, or if deciding takes reads of its own. */
+  readonly isImage: boolean | null;
 }
 
 const pageSize = 250;
@@ -48,13 +52,29 @@ export async function* projectManifests(
       ]),
     );
     const scanned = new Map(images.map((image) => [manifestKey(image), image]));
+    const others = page.filter((manifest) => !scanned.has(manifestKey(manifest)));
+    const kinds = await classify(source, others);
     yield* page.map((manifest, index) => ({
       ...manifest,
       scanned: scanned.get(manifestKey(manifest)) ?? null,
       hasAllLayers: lists[index]?.skipped.length === 0,
+      isImage: kinds.get(manifest) ?? null,
     }));
     await setImmediate();
   }
+}
+
+/** Signatures, SBOMs and charts have no scan, so most pages have many such manifests. */
+async function classify(
+  { store }: ScanSource,
+  manifests: readonly ManifestOf[],
+): Promise<ReadonlyMap<ManifestOf, boolean | null>> {
+  if (manifests.length === 0) return new Map();
+  const [own, areImages] = await withSnapshot(store, (reader) =>
+    Promise.all([withoutGenerated(reader, manifests), areRunnableImages(reader, manifests)]),
+  );
+  const pushed = new Set(own);
+  return new Map(manifests.map((each, at) => [each, pushed.has(each) && (areImages[at] ?? null)]));
 }
 
 async function* manifestPages(
@@ -71,12 +91,15 @@ async function* manifestPages(
 
 export async function readImagePackages(
   source: ScanSource,
-  { scanned, hasAllLayers, ...manifest }: ListedManifest,
+  { scanned, hasAllLayers, isImage, ...manifest }: ListedManifest,
 ): Promise<ImagePackages> {
   if (scanned?.scan.result.feedRevision === null) return { type: "external" };
   try {
     const found = scanned && (await source.packages.get(scanned));
-    if (!found) return { type: (await isImage(source, manifest)) ? "not-scanned" : "not-an-image" };
+    if (!found)
+      return {
+        type: (isImage ?? (await hasImages(source, manifest))) ? "not-scanned" : "not-an-image",
+      };
     const { packages, hasWarnings } = found;
     // Release 0.2.0 recognised fewer kinds of packages, and its results have no strict gaps.
     const isCurrent = scanned.scan.result.summary.strictGaps !== undefined;
@@ -89,7 +112,7 @@ export async function readImagePackages(
   }
 }
 
-async function isImage({ store, reports }: ScanSource, manifest: ManifestOf): Promise<boolean> {
+async function hasImages({ store, reports }: ScanSource, manifest: ManifestOf): Promise<boolean> {
   // Pulls are served between two manifests.
   await setImmediate();
   return withSnapshot(store, async (reader) => {

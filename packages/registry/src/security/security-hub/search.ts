@@ -3,15 +3,13 @@
 
 import { severities } from "@sampan/scanner/model";
 import {
-  findProject,
   findProjectById,
-  type Project,
   type ProjectName,
   projectOf,
+  projectRecords,
   withSnapshot,
 } from "../../base/index.ts";
 import type { ManifestOf } from "../../content/index.ts";
-import type { CurrentImage } from "./excerpt-cache.ts";
 import { type Findings, findingFilter, type HubFinding } from "./excerpts.ts";
 import { tagsOfImage } from "./image-names.store.ts";
 import { findingsOf, type ScanSource, scannedPages } from "./scanned-images.ts";
@@ -57,19 +55,17 @@ export async function* searchFindings(
     hasFinding === null && wanted.length === severities.length
       ? (all: Findings) => all
       : findingFilter((it) => wanted.includes(it.severity) && (hasFinding?.(it) ?? true));
-  let project = null as Project | null;
   for await (const page of scannedPages(source, scope)) {
-    const candidates: { image: CurrentImage; projectId: number }[] = [];
-    for (const image of page) {
-      const { counts } = image.scan.result.summary;
-      if (!wanted.some((severity) => (counts[severity] ?? 0) > 0)) continue;
-      const name = projectOf(image.repository);
-      if (name !== null && project?.name !== name) {
-        project = await withSnapshot(store, (reader) => findProject(reader, name));
-      }
-      if (project === null || !search.hasImage(image, project.id)) continue;
-      candidates.push({ image, projectId: project.id });
-    }
+    const affected = page.filter(({ scan }) =>
+      wanted.some((severity) => (scan.result.summary.counts[severity] ?? 0) > 0),
+    );
+    const projectIds = await readProjectIds(source, affected);
+    const candidates = affected.flatMap((image) => {
+      const projectId = projectIds.get(projectOf(image.repository));
+      return projectId !== undefined && search.hasImage(image, projectId)
+        ? { image, projectId }
+        : [];
+    });
     const isTagged =
       hasTags &&
       (await withSnapshot(store, (reader) =>
@@ -83,4 +79,14 @@ export async function* searchFindings(
       if (findings.length > 0) yield { image, projectId, findings };
     }
   }
+}
+
+async function readProjectIds(
+  { store }: ScanSource,
+  images: readonly ManifestOf[],
+): Promise<ReadonlyMap<ProjectName | null, number | undefined>> {
+  const names = [...new Set(images.flatMap(({ repository }) => projectOf(repository) ?? []))];
+  if (names.length === 0) return new Map();
+  const projects = await withSnapshot(store, (reader) => projectRecords.getMany(reader, names));
+  return new Map(names.map((name, at) => [name, projects[at]?.id]));
 }

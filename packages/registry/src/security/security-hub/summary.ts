@@ -82,13 +82,15 @@ export function countOf(image: ScannedImage, severity: Severity): number {
 }
 
 function insert<Item>(top: Item[], item: Item, order: (a: Item, b: Item) => number): void {
+  const last = top[dangerousMax - 1];
+  if (last !== undefined && order(last, item) <= 0) return;
   top.push(item);
   top.sort(order).splice(dangerousMax);
 }
 
 function byCounts(a: ScannedImage, b: ScannedImage): number {
-  const differences = ranked.map((severity) => countOf(b, severity) - countOf(a, severity));
-  return differences.find((difference) => difference !== 0) ?? 0;
+  const severity = ranked.find((each) => countOf(a, each) !== countOf(b, each));
+  return severity === undefined ? 0 : countOf(b, severity) - countOf(a, severity);
 }
 
 function byScore(a: HubFinding, b: HubFinding): number {

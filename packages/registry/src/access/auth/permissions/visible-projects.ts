@@ -38,12 +38,13 @@ export function seenRepositories(subject: Subject, project: Project): Repository
 
 /**
  * Returns the projects in which the caller has any of the permissions, sorted by name. Whatever is shown
- * of a project's content must pass its `repositories`.
+ * of a project's content must pass its `repositories`. With `among`, it reads no other projects.
  */
 export async function reachableProjects(
   reader: Reader,
   identity: Identity,
   permissions: readonly ProjectPermission[],
+  among?: readonly ProjectName[],
 ): Promise<ReachableProject[]> {
   const subjectOf = await subjectsIn(reader, identity);
   const reached = (project: Project) => {
@@ -51,12 +52,17 @@ export async function reachableProjects(
     const repositories = anyOf(permissions.map((each) => repositoriesFor(subject, project, each)));
     return repositories.none ? [] : { ...project, repositories };
   };
+  let candidates = among && new Set(among);
   const own = await ownProjects(reader, identity);
   if (own !== null) {
     const open = permissions.some((each) => ofPublic.has(each))
       ? await listPublicProjects(reader)
       : [];
-    const names = [...new Set([...own, ...open])].sort();
+    const possible = new Set([...own, ...open]);
+    candidates = candidates?.intersection(possible) ?? possible;
+  }
+  if (candidates !== undefined) {
+    const names = [...candidates].sort();
     return (await findProjects(reader, names.slice(0, visibleMax))).flatMap(reached);
   }
   const visible: ReachableProject[] = [];
@@ -102,9 +108,15 @@ async function ownProjects(
 export async function seenProjects(
   reader: Reader,
   identity: Identity,
+  among?: readonly ProjectName[],
 ): Promise<ReachableProject[]> {
   const subjectOf = await subjectsIn(reader, identity);
-  const seen = await reachableProjects(reader, identity, ["project:read", "repository:pull"]);
+  const seen = await reachableProjects(
+    reader,
+    identity,
+    ["project:read", "repository:pull"],
+    among,
+  );
   return seen.map((each) => ({
     ...each,
     repositories: seenRepositories(subjectOf(each.name), each),

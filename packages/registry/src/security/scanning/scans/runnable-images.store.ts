@@ -1,13 +1,14 @@
 // Finds the images that a scan of a manifest covers.
 
 import type { Reader } from "@sampan/kv/txn";
-import type { Digest, Manifest } from "@sampan/oci/model";
+import { type Digest, type Manifest, parseManifest } from "@sampan/oci/model";
 import { ScanError } from "@sampan/scanner/model";
 import { modelFormatOf } from "../../../base/index.ts";
 import {
   type ArtifactContent,
   describedManifests,
   type ManifestOf,
+  readContents,
 } from "../../../content/index.ts";
 import { isRunnableImage } from "../scan.core.ts";
 
@@ -42,6 +43,31 @@ export async function findRunnableImages(
     }
   }
   return images;
+}
+
+/** Larger manifests are not read together. */
+const batchedBytesMax = 16 * 1024;
+
+/**
+ * Tells in two reads whether each manifest is a runnable image. The answer is null if it takes
+ * `findRunnableImages`, as it does for an index, a model, and a large or unreadable manifest.
+ */
+export async function areRunnableImages(
+  reader: Reader,
+  manifests: readonly ManifestOf[],
+): Promise<(boolean | null)[]> {
+  const links = await describedManifests.getMany(reader, manifests);
+  const small = manifests.filter((_, at) => links[at] && links[at].bytes <= batchedBytesMax);
+  const digests = [...new Set(small.map(({ digest }) => digest))];
+  const stored = await readContents(reader, digests);
+  const contents = new Map(digests.map((digest, at) => [digest, stored[at]]));
+  return manifests.map(({ digest }, at) => {
+    const [link, content] = [links[at], contents.get(digest)];
+    if (!link || content?.type !== "inline") return null;
+    const parsed = parseManifest(content.bytes, link.mediaType);
+    if (!parsed.ok || parsed.value.type === "index") return null;
+    return modelFormatOf(parsed.value) === null ? isRunnableImage(parsed.value) : null;
+  });
 }
 
 /** A model needs a scan if the vulnerability policy would deny it without one. */
