@@ -39,7 +39,7 @@ export const everything: Needs = { section: () => true, contents: () => true, ri
 /** Pruning keeps such an object while something inside a remaining project refers to it. */
 const usedInProjects: readonly Kind[] = [customRole, label, scanner, preheatInstance];
 
-/** `read` grows as the server is read. It has `usedInProjects` before any project's contents are asked for. */
+/** `read` grows as the server is read. The kinds in `usedInProjects` are read before the projects. */
 export function needsOf(
   { document, prune }: Wanted,
   isRestricted: boolean,
