@@ -23,6 +23,7 @@ export function createRecordingTerminal(
     environment: { HOME: "/nonexistent", XDG_RUNTIME_DIR: "/nonexistent", ...environment },
     root: "/nonexistent",
     out: (text) => void stdout.push(text),
+    outBytes: (bytes) => void stdout.push(Buffer.from(bytes).toString()),
     err: (text) => void stderr.push(text),
     readInput: async () => "",
     ask: async () => null,

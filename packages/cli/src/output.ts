@@ -31,31 +31,30 @@ export interface Table {
   add(rows: readonly (readonly string[])[]): void;
 }
 
-/**
- * Opens a table without borders, so that tools such as awk can process it. `isEscaped` saves the search for
- * unsafe characters, if the caller has escaped them in every cell.
- */
-export function openTable(
-  terminal: Pick<Terminal, "out" | "unescaped">,
-  head: readonly string[],
-  { isEscaped = false } = {},
-): Table {
-  const output = (isEscaped && terminal.unescaped) || terminal;
+/** Opens a table without borders, so that tools such as awk can process it. */
+export function openTable(terminal: Pick<Terminal, "out">, head: readonly string[]): Table {
   // The last column needs no padding, and may be long.
-  const widths = head.slice(0, -1).map(cellsOf);
-  let pending: readonly string[] | null = head;
+  const align = createAligner(head.length - 1);
+  let pending = [head];
   return {
     add(rows) {
-      const shown = isEscaped ? rows : rows.map((row) => row.map(printable));
-      for (const row of shown) {
-        row.slice(0, head.length - 1).forEach((text, column) => {
-          widths[column] = Math.max(widths[column] ?? 0, cellsOf(text));
-        });
-      }
-      const lines = pending === null ? shown : [pending, ...shown];
-      pending = null;
-      output.out(lines.map((line) => `${aligned(line, widths)}\n`).join(""));
+      const lines = align([...pending, ...rows.map((row) => row.map(printable))]);
+      pending = [];
+      terminal.out(lines.map((line) => `${line.trimEnd()}\n`).join(""));
     },
+  };
+}
+
+/** Returns a function that turns rows into lines. It pads the first `columns` cells to the widest so far. */
+export function createAligner(columns: number): (rows: readonly (readonly string[])[]) => string[] {
+  const widths: number[] = [];
+  return (rows) => {
+    for (const row of rows) {
+      row.slice(0, columns).forEach((text, column) => {
+        widths[column] = Math.max(widths[column] ?? 0, cellsOf(text));
+      });
+    }
+    return rows.map((row) => aligned(row, widths));
   };
 }
 
@@ -84,7 +83,7 @@ function aligned(line: readonly string[], widths: readonly number[]): string {
     const width = widths[column];
     return width === undefined ? text : text + " ".repeat(Math.max(0, width - cellsOf(text)));
   });
-  return padded.join(gap).trimEnd();
+  return padded.join(gap);
 }
 
 /** East Asian characters and emoji take two terminal cells; combining marks take none. */

@@ -68,6 +68,7 @@ function createTerminal(): Terminal {
       });
     },
     out: (text) => void process.stdout.write(text),
+    outBytes: (bytes) => void process.stdout.write(bytes),
     flush: () => written(process.stdout),
     err: (text) => void process.stderr.write(text),
     readInput,

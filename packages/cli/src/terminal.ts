@@ -10,6 +10,8 @@ export interface Terminal {
   readonly program?: string;
   /** Writes a result to standard output. */
   out(text: string): void;
+  /** Like `out`, for UTF-8 in which the caller has escaped unsafe characters. It may keep the array. */
+  outBytes(bytes: Uint8Array): void;
   /** Resolves when standard output's reader has caught up. Absent if `out` buffers nothing. */
   flush?(): Promise<void>;
   /** Writes an error or progress message to standard error. */

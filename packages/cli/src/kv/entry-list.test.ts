@@ -21,6 +21,22 @@ test("a scan prints large values at once, and waits for their reader", async () 
   assert.ok(terminal.output() === `KEY   VALUE\n${rows.join("")}`);
 });
 
+test("a row ends where its value ends, also after wide keys and in hexadecimal", async () => {
+  const pairs = Object.entries({ 小舟舟: "a ", empty: "", k: "é\n" });
+  const tables = [
+    { hex: false, text: "KEY      VALUE\n小舟舟   a \nempty\nk        é\\x0a\n" },
+    { hex: true, text: "KEY VALUE\ne5b08fe8889fe8889f 6120\n656d707479\n6b c3a90a\n" },
+  ];
+  for (const { hex, text } of tables) {
+    const terminal = createTestTerminal();
+    const list = openEntryList(terminal, { hex });
+    for (const [key, value] of pairs)
+      await list.add({ key: Buffer.from(key), value: Buffer.from(value) });
+    list.end();
+    assert.equal(hex ? terminal.output().replace(/ +/g, " ") : terminal.output(), text);
+  }
+});
+
 test("the JSON of a scan is one array, however many batches it takes", async () => {
   for (let count = 0; count <= entries.length; count++) {
     const terminal = createTestTerminal();

@@ -69,25 +69,46 @@ export function valueJson(value: Uint8Array, format: { readonly hex?: boolean })
   return text === null ? { hex: valueText(value, { hex: true }) } : { value: text };
 }
 
-export function showBytes(bytes: Uint8Array, { hex = false }: { readonly hex?: boolean }): string {
-  const all = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-  if (hex) return all.toString("hex");
-  // Values are large, so this is a hot path.
-  const out = Buffer.allocUnsafe(all.length * 4);
+export function showBytes(bytes: Uint8Array, format: { readonly hex?: boolean }): string {
+  const out = Buffer.allocUnsafe(shownBytesMax(bytes, format));
+  return out.toString("utf8", 0, writeShown(bytes, out, 0, format));
+}
+
+export function shownBytesMax(bytes: Uint8Array, format: { readonly hex?: boolean }): number {
+  return bytes.length * (format.hex === true ? 2 : 4);
+}
+
+/**
+ * Writes the text of `showBytes` as UTF-8, and returns the offset after it. `out` must have room for
+ * `shownBytesMax`. Values are large, so this is a hot path.
+ */
+export function writeShown(
+  shown: Uint8Array,
+  out: Buffer,
+  offset: number,
+  { hex = false }: { readonly hex?: boolean },
+): number {
+  const bytes = Buffer.from(shown.buffer, shown.byteOffset, shown.length);
+  if (hex) return offset + out.write(bytes.toString("hex"), offset, "latin1");
   const view = new DataView(out.buffer, out.byteOffset, out.length);
-  let filled = 0;
-  for (let at = 0; at < all.length;) {
-    const byte = all[at] ?? 0;
-    const end = at + (byte < 0xc2 ? 0 : sequenceLength(all, at));
-    if (end > at && isPrintable(all, at, end)) {
-      while (at < end) out[filled++] = all[at++] ?? 0;
-      continue;
+  const { length } = bytes;
+  let filled = offset;
+  for (let at = 0; at < length;) {
+    const byte = bytes[at] ?? 0;
+    const next = at + 1 < length ? (bytes[at + 1] ?? 0) : 0;
+    // One test of both bytes seldom holds in binary data, so the processor predicts it.
+    if ((((byte << 8) | next) & 0xc0c0) === 0xc080) {
+      const end = at + sequenceLength(bytes, at);
+      if (end > at && isPrintable(bytes, at, end)) {
+        while (at < end) out[filled++] = bytes[at++] ?? 0;
+        continue;
+      }
     }
     view.setUint32(filled, formWords[byte] ?? 0, true);
     filled += formLengths[byte] ?? 0;
     at++;
   }
-  return out.toString("utf8", 0, filled);
+  return filled;
 }
 
 /** How each byte is shown if it is no part of a multibyte character. */

@@ -3,10 +3,11 @@
 import type { WatchChange, WatchCommit } from "@sampan/kv/client";
 import type { Command } from "commander";
 import { CommandFailure } from "../failure.ts";
-import { jsonText, openTable } from "../output.ts";
+import { jsonText } from "../output.ts";
 import type { Terminal } from "../terminal.ts";
 import { addClusterOptions, type ClusterOptions, withClient } from "./cluster.ts";
 import { parseRange, type RangeOptions, showBytes, valueJson } from "./text.ts";
+import { openValueTable } from "./value-table.ts";
 
 interface WatchOptions extends ClusterOptions, RangeOptions {
   readonly from?: string;
@@ -71,13 +72,13 @@ function printerOf(terminal: Terminal, options: WatchOptions): (commit: WatchCom
       terminal.out(`${jsonText({ commitTs: `${commitTs}`, position, changes: shown })}\n`);
     };
   }
-  const table = openTable(terminal, ["COMMIT TS", "CHANGE", "KEY", "VALUE"], { isEscaped: true });
+  const table = openValueTable(terminal, ["COMMIT TS", "CHANGE", "KEY"], options);
   return ({ changes, commitTs }) =>
     table.add(
-      changes.map((change) => {
-        const value = change.type === "put" ? showBytes(change.value, options) : "";
-        return [`${commitTs}`, change.type, showBytes(change.key, options), value];
-      }),
+      changes.map((change) => ({
+        cells: [`${commitTs}`, change.type, showBytes(change.key, options)],
+        value: change.type === "put" ? change.value : new Uint8Array(0),
+      })),
     );
 }
 

@@ -26,14 +26,16 @@ export function createTestTerminal(options: TestTerminalOptions = {}): TestTermi
   const stopping = new AbortController();
   const written = new EventEmitter();
   const answers = options.answers?.slice();
+  const out = (text: string): void => {
+    said.out += text;
+    written.emit("written");
+  };
   return {
     // This home directory has no Docker or podman logins.
     environment: { HOME: "/nonexistent", XDG_RUNTIME_DIR: "/nonexistent", ...options.environment },
     root: options.root ?? "/nonexistent",
-    out: (text) => {
-      said.out += text;
-      written.emit("written");
-    },
+    out,
+    outBytes: (bytes) => out(Buffer.from(bytes).toString()),
     err: (text) => {
       said.err += text;
     },
