@@ -2,10 +2,12 @@ import assert from "node:assert/strict";
 import { createHash, randomBytes } from "node:crypto";
 import {
   link,
+  mkdir,
   mkdtemp,
   readdir,
   readFile,
   rm,
+  stat,
   symlink,
   truncate,
   writeFile,
@@ -195,6 +197,27 @@ test("neither a file that appears meanwhile nor a link is replaced", async (t) =
   await assert.rejects(run({ output: join(folder, "link"), overwrite: true }), /not a regular/);
   await assert.rejects(run({ output: join(output, "below") }), /cannot write .*: not a directory/);
   assert.equal(await readFile(output, "utf8"), "mine");
+});
+
+test("the directories of an output follow the umask, and its staging is private", async (t) => {
+  const { folder, run } = await setUp(t, small);
+  const output = join(folder, "new/sub/a.bin");
+  const modeOf = async (path: string) => (await stat(path)).mode & 0o777;
+  const throttle = async () => assert.equal(await modeOf(stagingPath(output)), 0o700);
+  await run({ output, throttle });
+  await mkdir(join(folder, "plain"));
+  for (const name of ["new", "new/sub"])
+    assert.equal(await modeOf(join(folder, name)), await modeOf(join(folder, "plain")));
+});
+
+test("a file in the place of a directory is an error of the output", async (t) => {
+  const { folder, run } = await setUp(t, small);
+  await writeFile(join(folder, "file"), "kept");
+  for (const name of ["file/a.bin", "file/sub/a.bin"]) {
+    const refused = { code: "output", message: /not a directory/ };
+    await assert.rejects(run({ output: join(folder, name) }), refused);
+  }
+  assert.equal(await readFile(join(folder, "file"), "utf8"), "kept");
 });
 
 test("dropped connections are retried for as long as data arrives", async (t) => {

@@ -20,7 +20,6 @@ export {
   checkOutput,
   explainDiskError,
   hasDigest,
-  makeFolder,
   otherContent,
 } from "./output.ts";
 export { type AcquireLock, openStaging } from "./staging.ts";

@@ -28,11 +28,11 @@ const syncFile = promisify(fsync);
 export async function checkOutput(output: string, overwrite: boolean): Promise<void> {
   let found: Stats | undefined;
   try {
-    found = lstatSync(output);
+    found = lstatSync(output, { throwIfNoEntry: false });
   } catch (error) {
-    if (errorCode(error) === "ENOENT") return;
     throw explainDiskError(error, output);
   }
+  if (found === undefined) return;
   if (!found.isFile()) {
     const kind = found.isDirectory() ? "a directory" : "not a regular file";
     throw new IoError("output", `${output} is ${kind}; name a file with --output`);

@@ -44,6 +44,11 @@ export async function openStaging(
   const removeIfEmpty = () => rmdir(path).catch(() => {});
   for (let tries = 1; ; tries++) {
     try {
+      // The directories of the output follow the umask, as those of `mkdir -p` do.
+      await mkdir(dirname(path), { recursive: true }).catch((error: unknown) => {
+        // A file is in the way, which the next call reports as ENOTDIR.
+        if (errorCode(error) !== "EEXIST") throw error;
+      });
       await mkdir(path, { mode: 0o700, recursive: true });
       await checkOwner(path);
       const lock = await acquireLock(join(path, "lock"));

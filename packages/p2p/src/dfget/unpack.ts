@@ -147,7 +147,6 @@ async function write(
   try {
     checkFolder(directory, dirname(path));
     await checkOutput(output, overwrite);
-    await makeFolder(directory, dirname(path));
     const isExecutable = (mode & 0o100) !== 0;
     await writer.write({ output, overwrite, content: hashed(), isExecutable });
   } catch (error) {

@@ -1,7 +1,7 @@
 // `dfget oci://`: saves the files of an artifact. Other downloads do not load this.
 
 import { rm } from "node:fs/promises";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { errorMessage, IoError } from "@sampan/env";
 import { digestAlgorithm } from "@sampan/oci/model";
 import type { Remote } from "@sampan/oci/remote";
@@ -9,7 +9,6 @@ import {
   explainDiskError,
   type FileDigest,
   foldPath,
-  makeFolder,
   openStaging,
   type Route,
 } from "@sampan/p2p/dfget";
@@ -86,11 +85,6 @@ export async function saveArtifact(
     return { file, digest, path: `${archivesName}/${digest.value}`, use };
   };
   const { output } = options;
-  // A model's server often runs as another user, and the directories of a download would be private.
-  for (const parent of new Set([".", ...plain.map(({ path }) => dirname(path))])) {
-    // The download of each file reports the error.
-    await makeFolder(output, parent).catch(() => {});
-  }
   // An archive is opened again after it was verified, so no other user may write to its directory.
   const archives =
     plain.length === files.length
