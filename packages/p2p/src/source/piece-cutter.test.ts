@@ -114,3 +114,23 @@ test("of large chunks, only a piece that spans two of them is copied", async () 
   assert.deepEqual(runs, ["0", "16", "20 copied", "21", "37", "40"]);
   assert.ok(Buffer.concat(parts).equals(content));
 });
+
+test("a later stream reuses a run buffer, unless a failure may have left it in use", async () => {
+  const { env } = createSimulatedWorld(1);
+  setMemoryBudget(env, 2 ** 30);
+  const gather = { env, countMax: 64, mayJoin: () => true };
+  const memories: ArrayBufferLike[] = [];
+  for (const fails of [false, true, false]) {
+    const chunks = async function* (): AsyncGenerator<Uint8Array> {
+      for (let at = 0; at < content.length; at += size) yield content.subarray(at, at + size);
+    };
+    const run = { bytes: content.length, first: 0, count: 50, gather };
+    const done = cutIntoPieces(chunks(), run, async (first, pieces) => {
+      if (first === 0) memories.push(pieces.buffer);
+      if (fails) throw new Error("the disk is full");
+      assert.ok(content.subarray(first * size, first * size + pieces.length).equals(pieces));
+    });
+    await (fails ? assert.rejects(done, /disk is full/) : done);
+  }
+  assert.deepEqual([memories[1] === memories[0], memories[2] === memories[0]], [true, false]);
+});

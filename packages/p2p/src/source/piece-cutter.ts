@@ -5,6 +5,7 @@ import { type Env, IoError, type Timer } from "@sampan/env";
 import { memoryBudget } from "@sampan/env/memory";
 import { pieceBytes, pieceRange } from "@sampan/oci/model";
 import type { PieceIndex } from "../core/index.ts";
+import { runBytesMax } from "../core/runs.ts";
 
 /** A run ends this long after the previous one, so the pieces of a slow stream never wait. */
 export const gatherMs = 25;
@@ -12,6 +13,13 @@ export const gatherMs = 25;
 const gatherMsMax = 200;
 /** A larger chunk is a run by itself, so its whole pieces are taken without a copy. */
 const gatheredChunkBytesMax = 512 * 1024;
+
+/**
+ * Run buffers that earlier streams have left. The first touch of a new one costs more than the copy into
+ * it. The next full garbage collection frees them.
+ */
+const spares: WeakRef<Buffer>[] = [];
+const sparesMax = 8;
 
 export interface PieceRun {
   /** The size of the blob. */
@@ -46,12 +54,17 @@ export async function cutIntoPieces(
   const size = pieceBytes(run.bytes);
   const runBytes = Math.min(run.count, run.gather?.countMax ?? 1) * size;
   const grant = run.gather && memoryBudget(run.gather.env).tryTake(runBytes);
-  const cutter = new Cutter(run, grant ? runBytes : size, take);
+  const isShared = grant && runBytes > runBytesMax / 2 && runBytes <= runBytesMax;
+  const memory = isShared ? takeSpare() : Buffer.allocUnsafe(grant ? runBytes : size);
+  const cutter = new Cutter(run, memory.subarray(0, runBytes), take);
   try {
     for await (const chunk of chunks) {
       const isLast = await cutter.add(chunk);
       run.onChunk?.(chunk);
-      if (isLast) return;
+      if (!isLast) continue;
+      // Only now has every call of `take` succeeded. After a failure, a write may still use the memory.
+      if (isShared && spares.length < sparesMax) spares.push(new WeakRef(memory));
+      return;
     }
   } finally {
     await cutter.flush().finally(() => grant?.release());
@@ -60,6 +73,14 @@ export async function cutIntoPieces(
     "interrupted",
     `the upstream response ended in the middle of piece ${cutter.next}`,
   );
+}
+
+function takeSpare(): Buffer {
+  while (spares.length > 0) {
+    const spare = spares.pop()?.deref();
+    if (spare !== undefined) return spare;
+  }
+  return Buffer.allocUnsafeSlow(runBytesMax);
 }
 
 class Cutter {
@@ -78,10 +99,10 @@ class Cutter {
   #dueMs = Number.NEGATIVE_INFINITY;
   #timer: Timer | null = null;
 
-  constructor(run: PieceRun, bufferBytes: number, take: Take) {
+  constructor(run: PieceRun, buffer: Buffer, take: Take) {
     this.#run = run;
     this.#take = take;
-    this.#buffer = Buffer.allocUnsafe(bufferBytes);
+    this.#buffer = buffer;
     this.#first = run.first;
     this.next = run.first;
   }

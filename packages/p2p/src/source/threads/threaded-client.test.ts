@@ -13,6 +13,7 @@ import { createSimulatedWorld } from "@sampan/env/simulated";
 import type { HttpClientOptions, HttpRequest } from "@sampan/oci/remote";
 import {
   createThreadedClient,
+  demandMs,
   idleMs,
   requestsMax,
   restartMs,
@@ -20,7 +21,7 @@ import {
 } from "./threaded-client.ts";
 
 const content = Buffer.alloc(3_000_000, randomBytes(100_003));
-const headers = { range: `bytes=0-${startBytesMin.plain - 1}` };
+const headers = { range: `bytes=0-${startBytesMin - 1}` };
 
 const routes: Record<string, RequestListener> = {
   "/whole": (_, response) => response.setHeader("X-Twice", ["a", "b"]).end(content),
@@ -29,7 +30,11 @@ const routes: Record<string, RequestListener> = {
 };
 
 /** The threads and sockets are real. Only the main thread's clock is simulated. */
-async function setUp(t: TestContext, options: Partial<HttpClientOptions> = {}) {
+async function setUp(
+  t: TestContext,
+  options: Partial<HttpClientOptions> = {},
+  isUnsizedLarge = false,
+) {
   const server = createServer((request, response) =>
     routes[request.url ?? ""]?.(request, response),
   );
@@ -41,7 +46,7 @@ async function setUp(t: TestContext, options: Partial<HttpClientOptions> = {}) {
   const onWorker = (worker: Worker): number => workers.push(worker);
   process.on("worker", onWorker);
   const limits = { stallMs: 60_000, connectionsMax: 64, isBulk: true, ...options };
-  const http = createThreadedClient(world.env, limits, { threadsMax: 2, isUnsizedLarge: false });
+  const http = createThreadedClient(world.env, limits, { threadsMax: 2, isUnsizedLarge });
   t.after(() => {
     process.off("worker", onWorker);
     http.close();
@@ -57,22 +62,29 @@ async function setUp(t: TestContext, options: Partial<HttpClientOptions> = {}) {
   return { server, port, budget, workers, get, download, pass };
 }
 
-test("with TLS, a shorter range starts a thread", async (t) => {
-  const { port, workers, get } = await setUp(t);
-  for (const first of [1, 0]) {
-    const range = `bytes=${first}-${startBytesMin.tls - 1}`;
-    // The server has no TLS, which only the connection finds out.
-    await rejects(get(`https://127.0.0.1:${port}/`, { headers: { range } }), {
-      code: "unreachable",
-    });
-    equal(workers.length, 1 - first);
-  }
+test("shorter ranges start a thread only if they come together", async (t) => {
+  const { workers, download, pass } = await setUp(t);
+  const half = { headers: { range: `bytes=1-${startBytesMin / 2}` } };
+  await download(half);
+  await pass(demandMs);
+  await download(half);
+  equal(workers.length, 0);
+  await download(half);
+  equal(workers.length, 1);
+});
+
+test("files of unknown size share a thread until it is full", async (t) => {
+  const { workers, get } = await setUp(t, {}, true);
+  await Promise.all(Array.from({ length: requestsMax }, () => get("/paused", { headers: {} })));
+  equal(workers.length, 1);
+  await get("/paused", { headers: {} });
+  equal(workers.length, 2);
 });
 
 test("only a large range starts a thread, which ends when it is idle", async (t) => {
   const { budget, workers, get, download, pass } = await setUp(t);
   await download({ headers: {} });
-  await download({ headers: { range: `bytes=1-${startBytesMin.plain - 1}` } });
+  await download({ headers: { range: `bytes=1-${startBytesMin - 1}` } });
   equal(workers.length, 0);
   await download();
   const response = await get("/whole");

@@ -18,10 +18,11 @@ import { DownloadThread } from "./thread.ts";
 
 const MiB = 1024 * 1024;
 /**
- * A shorter download takes less CPU time than the start of a thread. Without TLS, a thread saves the main
- * thread only a read and a copy.
+ * A thread starts when this much is requested within `demandMs`. Reading less takes the main thread less
+ * CPU time than the start of a thread, which loads and compiles the HTTP client and parses the system's CAs.
  */
-export const startBytesMin = { tls: 32 * MiB, plain: 256 * MiB };
+export const startBytesMin = 256 * MiB;
+export const demandMs = 1_000;
 /** A download of this size uses a thread that is already running. */
 const joinBytesMin = 4 * MiB;
 /** The limit for each thread. */
@@ -74,6 +75,8 @@ class ThreadedClient implements HttpClient {
   readonly #running = new Set<Running>();
   /** Monotonic time before which no thread starts. */
   #pausedUntilMs = Number.NEGATIVE_INFINITY;
+  /** The bytes of the sized requests since a monotonic time, or since the latest start of a thread. */
+  #demand = { bytes: 0, sinceMs: Number.NEGATIVE_INFINITY };
   #isClosed = false;
 
   constructor(env: Env, options: HttpClientOptions, threadOptions: ThreadOptions) {
@@ -86,7 +89,7 @@ class ThreadedClient implements HttpClient {
   async send(request: HttpRequest): Promise<HttpResponse> {
     const bytes = this.#expectedBytes(request);
     const memory = bytes < joinBytesMin ? null : memoryBudget(this.#env).tryTake(requestBytes);
-    const running = memory && this.#choose(bytes, request.url);
+    const running = memory && this.#choose(bytes);
     if (memory === null || running === null) {
       memory?.release();
       return await this.#local.send(request);
@@ -122,12 +125,18 @@ class ThreadedClient implements HttpClient {
   }
 
   /** Prefers an idle thread, then a new one, then the least busy one. */
-  #choose(bytes: number, { protocol }: URL): Running | null {
+  #choose(bytes: number): Running | null {
     const [least = null] = [...this.#running]
       .filter(({ thread }) => thread.requests < requestsMax)
       .sort((a, b) => a.thread.requests - b.thread.requests);
-    const isShort = bytes < startBytesMin[protocol === "https:" ? "tls" : "plain"];
-    if (least?.thread.requests === 0 || isShort) return least;
+    if (least?.thread.requests === 0) return least;
+    // A file of unknown size may be tiny, so such requests share a thread until it is full.
+    if (bytes === Number.POSITIVE_INFINITY) return least ?? this.#start();
+    const nowMs = this.#env.clock.monotonic();
+    if (nowMs - this.#demand.sinceMs >= demandMs) this.#demand = { bytes: 0, sinceMs: nowMs };
+    this.#demand.bytes += bytes;
+    if (this.#demand.bytes < startBytesMin) return least;
+    this.#demand.bytes = 0;
     return this.#start() ?? least;
   }
 
