@@ -7,6 +7,7 @@ import { once } from "node:events";
 import http from "node:http";
 import https from "node:https";
 import { isIP, type LookupFunction } from "node:net";
+import { urlToHttpOptions } from "node:url";
 import type { Clock, Timer, Tracer } from "@sampan/env";
 import { assert, errorCode, errorMessage, IoError } from "@sampan/env";
 import { type CheckConnection, checkConnections } from "./connections/check-connections.ts";
@@ -274,7 +275,10 @@ function open(
   } else {
     given.cancelled = AbortSignal.any([stalled, signal].filter((each) => each !== undefined));
   }
-  const outgoing = (server.protocol === "https:" ? https : http).request(server, given);
+  // Node copies the options several times, and would add a dozen of them for a URL.
+  const { auth, hostname, path, port, protocol } = urlToHttpOptions(server);
+  const options = { auth, hostname, path, port, protocol, ...given };
+  const outgoing = (server.protocol === "https:" ? https : http).request(options);
   guardRequest(outgoing);
   return outgoing;
 }
@@ -345,9 +349,10 @@ async function sendBody(
     return;
   }
   const closed = new AbortController();
-  outgoing.once("close", () => closed.abort());
-  outgoing.once("response", () => closed.abort());
-  stalled.addEventListener("abort", () => closed.abort());
+  // Without a reason, each call would create an exception and its stack trace.
+  const close = (): void => closed.abort("closed");
+  outgoing.once("close", close).once("response", close);
+  stalled.addEventListener("abort", close);
   for await (const chunk of body.open()) {
     if (closed.signal.aborted) return;
     const room = outgoing.write(chunk);

@@ -27,6 +27,8 @@ export interface FilteredUrl {
  */
 export function filterUrl(file: FileRequest, omitted: readonly string[] = []): FilteredUrl {
   const url = new URL(file.url);
+  // A URL without a query or a fragment is common, and has nothing to filter.
+  if (!/[?#]/.test(url.href)) return { url: `${url.href}?`, names: [] };
   const filtered = new Set(file.filteredQueryParams);
   const names = new Set<string>();
   const parts = url.search.slice(1).split("&");

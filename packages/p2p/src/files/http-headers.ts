@@ -1,6 +1,6 @@
 // What the headers of a response show about a file: its size, its version and the range sent. Pure.
 
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import { parseContentRange } from "@sampan/oci/model";
 import type { FileInfo, FileRange } from "./file-source.ts";
 import type { FileResponse } from "./http-requests.ts";
@@ -65,8 +65,8 @@ function versionOf(got: FileResponse): string | null {
  */
 function formatVersion({ response, url }: FileResponse, validator: string): string {
   const weakTag = validator.startsWith('"') ? null : response.header("etag");
-  const scope = createHash("sha256").update(JSON.stringify([url.pathname, weakTag]));
-  return `${scope.digest("hex").slice(0, 32)} ${validator}`;
+  const scope = hash("sha256", JSON.stringify([url.pathname, weakTag]), "hex");
+  return `${scope.slice(0, 32)} ${validator}`;
 }
 
 export function validatorOf(version: string): string {

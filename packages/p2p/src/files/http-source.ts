@@ -38,6 +38,9 @@ const unversionedMs = 600_000;
 /** Servers that do not support Range may reject it with these. */
 const rangeRejections: readonly number[] = [400, 403, 405, 406, 412, 500, 501];
 
+/** Created once, because most responses are closed after their end, when nothing sees the reason. */
+const closed = new DOMException("the response is closed", "AbortError");
+
 const wholeFile = { start: 0, end: null } as const;
 const firstByte = { start: 0, end: 1 } as const;
 const noInfo: FileInfo = { bytes: null, version: null, ranges: false, headers: {} };
@@ -156,7 +159,7 @@ export class HttpSource implements FileSource {
       idleMs: keptMs,
       onClose: () => {
         this.#kept.delete(kept);
-        request.abort();
+        request.abort(closed);
       },
     });
     [...this.#kept.keys()]

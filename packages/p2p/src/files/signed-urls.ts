@@ -40,6 +40,7 @@ export interface UrlSignature {
 }
 
 export function signatureOf(url: URL): UrlSignature {
+  if (url.search === "") return { markers: [], params: [] };
   const names = [...new Set(url.searchParams.keys())];
   const present = new Set(names.map((name) => name.toLowerCase()));
   const used = Object.entries(schemes).filter(([marker]) => present.has(marker));

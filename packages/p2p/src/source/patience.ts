@@ -10,8 +10,9 @@ import { BoundedCache } from "@sampan/env/cache";
 import type { HttpClient, HttpRequest, HttpResponse } from "@sampan/oci/remote";
 import { sourceWaitMs } from "../wire/messages.ts";
 
-/** The pauses before the probes of a request without a response. */
-const probeAfterMs: readonly number[] = [10_000, 20_000, 40_000, 80_000];
+/** The first probe of a request without a response, and the pauses before further ones. */
+const probeAfterMs = 10_000;
+const probePausesMs: readonly number[] = [20_000, 40_000, 80_000];
 /** A source that has just become ready answers both requests within this time. */
 const graceMs = 2_000;
 const resendsMax = 2;
@@ -32,27 +33,31 @@ export function withPatience(clock: Clock, http: HttpClient): HttpClient {
   /** Resolves to true if the URL answers another request. Rejects when the signal aborts. */
   const answersOthers = async (request: HttpRequest, signal: AbortSignal): Promise<boolean> => {
     const range = "range" in request.headers ? { range: "bytes=0-0" } : {};
-    for (const ms of probeAfterMs) {
-      await clock.sleep(ms, signal);
+    for (const ms of [...probePausesMs, null]) {
       const probe = { ...request, headers: { ...request.headers, ...range }, signal };
       const response = await http.send(probe).catch(() => null);
       response?.discard();
       // A URL that works only once refuses the probe, and would refuse the request too.
-      if (response === null || (response.status >= 400 && response.status !== 401)) continue;
-      await clock.sleep(graceMs, signal);
-      return true;
+      const isAnswered = response !== null && (response.status < 400 || response.status === 401);
+      if (isAnswered) return await clock.sleep(graceMs, signal).then(() => true);
+      if (ms !== null) await clock.sleep(ms, signal);
     }
     return false;
   };
 
   const send = async (request: HttpRequest, resends: number): Promise<HttpResponse> => {
-    const [dead, answered] = [new AbortController(), new AbortController()];
-    if (resends < resendsMax) {
-      answersOthers(request, answered.signal).then(
-        (isDead) => isDead && !answered.signal.aborted && dead.abort(),
+    const dead = new AbortController();
+    // Nearly every request is answered before its first probe, and then costs only this timer.
+    let answered: AbortController | undefined;
+    const probe = (): void => {
+      answered = new AbortController();
+      const { signal } = answered;
+      answersOthers(request, signal).then(
+        (isDead) => isDead && !signal.aborted && dead.abort(),
         () => undefined,
       );
-    }
+    };
+    const timer = resends < resendsMax ? clock.timer(probeAfterMs, probe) : null;
     let response: HttpResponse | null = null;
     try {
       response = await http.send({
@@ -65,7 +70,8 @@ export function withPatience(clock: Clock, http: HttpClient): HttpClient {
     } catch (error) {
       if (!dead.signal.aborted || request.signal?.aborted) throw error;
     } finally {
-      answered.abort();
+      timer?.cancel();
+      answered?.abort();
     }
     return await send(request, resends + 1);
   };

@@ -65,9 +65,10 @@ export class RetryAfter {
    */
   async send(request: LimitedRequest, send: () => Promise<HttpResponse>): Promise<HttpResponse> {
     const { retriesMax, waitMsMax } = this.#options;
-    const keys = keysOf(request);
+    let known: ReadonlyMap<number, string> | undefined;
+    const keys = (): ReadonlyMap<number, string> => (known ??= keysOf(request));
     for (let retries = 0; ; retries++) {
-      for (const key of keys.values()) {
+      for (const key of this.#isUnused ? [] : keys().values()) {
         const delay = this.#delays.get(key);
         const leftMs = (delay?.until ?? 0) - this.#clock.monotonic();
         if (delay === undefined || leftMs <= 0) continue;
@@ -77,8 +78,9 @@ export class RetryAfter {
       }
       const response = await send();
       const status = effectiveStatus(response);
-      const key = keys.get(status);
-      if (status < 400) for (const each of keys.values()) this.#persistent.delete(each);
+      if (status < 400 && this.#isUnused) return response;
+      const key = keys().get(status);
+      if (status < 400) for (const each of keys().values()) this.#persistent.delete(each);
       const delayMs = key === undefined ? null : readRetryAfter(this.#clock, response);
       if (key === undefined || delayMs === null) return response;
       this.#record(key, status, delayMs);
@@ -91,10 +93,16 @@ export class RetryAfter {
 
   /** Returns true during a delay that applies to this request, and shortly after it. */
   isDelayed(request: LimitedRequest): boolean {
+    if (this.#isUnused) return false;
     const since = this.#clock.monotonic() - graceMs;
     return [...keysOf(request).values()].some((key) => {
       return (this.#delays.get(key)?.until ?? since) > since;
     });
+  }
+
+  /** True if no server has announced a wait. A request then saves the computation of its keys. */
+  get #isUnused(): boolean {
+    return this.#delays.size === 0;
   }
 
   #record(key: string, status: number, delayMs: number): void {

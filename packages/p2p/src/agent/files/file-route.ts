@@ -31,13 +31,15 @@ export interface FileRouteDeps {
 
 const paths = [statPath, readPath, handOverPath];
 const heartbeatMs = 10_000;
+/** Created once, because every response closes, and a stack trace costs more than a small file. */
+const disconnected = new IoError("gone", "the client disconnected");
 
 /** Passes every other request to `next`. */
 export function createFileRoute(env: Env, deps: FileRouteDeps, next: HttpHandler): HttpHandler {
   return (request, response) => {
     if (!paths.includes(request.url ?? "")) return next(request, response);
     const gone = new AbortController();
-    response.once("close", () => gone.abort(new IoError("gone", "the client disconnected")));
+    response.once("close", () => gone.abort(disconnected));
     answer(env, deps, response, gone.signal).catch((error: unknown) => {
       if (errorCode(error) === null && !gone.signal.aborted) {
         env.log.error("cannot handle a request for a file", { error });
