@@ -7,8 +7,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { main } from "sampan";
-import { eventually } from "../harness/wait.ts";
+import { eventually, waitFor } from "../harness/wait.ts";
 import { assertContains } from "./contains.ts";
 import { type Fixture, openFixture } from "./fixture.ts";
 import { assertHistory, type Chart, type RecordedHistory } from "./history.ts";
@@ -21,7 +20,7 @@ import {
   scanAll,
   startCluster,
 } from "./kv-cluster.ts";
-import { createRecordingTerminal } from "./terminal.ts";
+import { sampanKv } from "./terminal.ts";
 
 /** A value for `--to`, with the result of `scanAll` at that time. */
 interface Point {
@@ -89,7 +88,10 @@ for (const [version, { firstPort, times }] of Object.entries(releases)) {
     // Without the second store, nothing commits until the last one has caught up.
     const cluster = await startCluster(fixture, firstPort, {}, [1, 3]);
     assert.deepEqual(await keysOf(cluster), keys);
-    assertContains(await cluster.page("regions"), { regions }, "regions");
+    // PD learns of a region only from its leader's next heartbeat.
+    await eventually("PD to list the regions", async () =>
+      assertContains(await cluster.page("regions"), { regions }, "regions"),
+    );
     await cluster.withClient(null, (client) =>
       assertWriteFollows(client, Buffer.from("a"), versions),
     );
@@ -132,8 +134,8 @@ test("a KV cluster of release 0.6.0 keeps what PD has recorded", async (t) => {
       assertHistory((await cluster.page("activity/history?span=hour")) as Chart, history);
       const heat = await cluster.page("activity/heat-map?figure=written_bytes&span=hour");
       assertColumns(heat as HeatMap, writtenBytes);
+      assertContains(await cluster.page("activity/restore-times"), { backups }, "restore times");
     });
-    assertContains(await cluster.page("activity/restore-times"), { backups }, "restore times");
   });
 
   await t.test("the commits of a deleted range, which the resumed backup logs", async () => {
@@ -157,22 +159,21 @@ function assertColumns(heat: HeatMap, sums: Expected060["writtenBytes"]): void {
 async function resumeContinuousBackup(fixture: Fixture, cluster: Cluster): Promise<void> {
   const nowMs = fixture.createEnv().clock.now();
   const stop = new AbortController();
-  const terminal = { ...createRecordingTerminal(passphrase), stopSignal: () => stop.signal };
-  const destination = join(fixture.path, "continuous");
-  const args = ["kv", "backup", destination, "--continuous", "--pd", cluster.endpoints.join()];
+  const args = ["backup", join(fixture.path, "continuous"), "--continuous"];
   await keysOf(cluster);
-  const running = fixture.withClock(() => main(args, terminal));
+  const running = fixture.withClock(() =>
+    sampanKv(cluster.endpoints.join(), args, passphrase, stop.signal),
+  );
+  const hasCaughtUp = async (): Promise<boolean> => {
+    const { backups } = (await cluster.page("activity/restore-times")) as RestoreTimes;
+    return backups.flatMap(({ ranges }) => ranges).some(({ to }) => Date.parse(to) > nowMs);
+  };
+  // A backup that fails ends the wait, and its error is the one that is reported.
+  running.catch(() => stop.abort());
   try {
-    await eventually("the log to catch up", async () => {
-      const { backups } = (await cluster.page("activity/restore-times")) as RestoreTimes;
-      const ranges = backups.flatMap((backup) => backup.ranges);
-      assert.ok(
-        ranges.some(({ to }) => Date.parse(to) > nowMs),
-        terminal.stderr.join(""),
-      );
-    });
+    await waitFor("the log to catch up", hasCaughtUp, { signal: stop.signal });
   } finally {
     stop.abort();
-    assert.equal(await running, 0, terminal.stderr.join(""));
+    await running;
   }
 }

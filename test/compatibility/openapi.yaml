@@ -3429,6 +3429,12 @@ paths:
           required: false
           schema:
             type: boolean
+        - in: query
+          name: repo_count
+          required: false
+          schema:
+            minimum: 0
+            type: integer
         - description: The ETag of getProject. The request fails with 412 if it has changed.
           in: header
           name: If-Match
@@ -6975,6 +6981,12 @@ paths:
           required: false
           schema:
             type: boolean
+        - in: query
+          name: artifact_count
+          required: false
+          schema:
+            minimum: 0
+            type: integer
         - description: The ETag of getRepository. The request fails with 412 if it has changed.
           in: header
           name: If-Match
@@ -11528,6 +11540,12 @@ paths:
           required: false
           schema:
             type: boolean
+        - in: query
+          name: mark
+          required: false
+          schema:
+            pattern: ^[0-9]{1,20}-[0-9]{1,15}$
+            type: string
       responses:
         2XX:
           content:

@@ -50,9 +50,10 @@ export function sampanKv(
   pd: string,
   args: readonly string[],
   environment: Terminal["environment"] = {},
+  stop: AbortSignal = new AbortController().signal,
 ): Promise<string> {
   return waitFor(`PD to respond to sampan kv ${args.join(" ")}`, async () => {
-    const terminal = createRecordingTerminal(environment);
+    const terminal = { ...createRecordingTerminal(environment), stopSignal: () => stop };
     const code = await main(["kv", ...args, "--pd", pd], terminal);
     if (code === unreachableCode) return null;
     assert.equal(code, 0, terminal.stderr.join(""));

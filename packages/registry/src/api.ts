@@ -4,7 +4,7 @@
 import { apiBase, type Sent } from "./base/schema/api.ts";
 
 export { type ErrorCode, errorCodeOf } from "./base/schema/error-codes.ts";
-export { hasSameContent } from "./base/schema/record-content.ts";
+export { contentOf, hasSameContent, unknownETag } from "./base/schema/record-content.ts";
 
 /** The typed routes that a file exports: alone, in a list, or from a function. */
 type In<File> = RoutesOf<File[keyof File]>;

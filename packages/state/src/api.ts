@@ -30,7 +30,7 @@ export interface Api {
   /** The server's origin. */
   readonly url: string;
   /** `path` is relative to /api/v2.0. Returns a response of any status, and throws if none arrives. */
-  send(method: Method, path: string, body?: unknown): Promise<ApiResponse>;
+  send(method: Method, path: string, body?: unknown, ifMatch?: string): Promise<ApiResponse>;
 }
 
 /** Harbor's maximum. */

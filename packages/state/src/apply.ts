@@ -2,7 +2,8 @@
 
 import { type Api, ApiError } from "./api.ts";
 import type { Change } from "./change.ts";
-import { createInventory, type Inventory } from "./inventory.ts";
+import { type Conditions, createConditions } from "./conditions.ts";
+import { createInventory, type Inventory, type StoredObject } from "./inventory.ts";
 import { kinds } from "./kinds/index.ts";
 import { type Kind, Refusal } from "./kinds/kind.ts";
 import { setsFilter, startsMirror } from "./mirror-order.ts";
@@ -18,6 +19,8 @@ export interface ApplyOptions {
   readonly keepGoing?: boolean | undefined;
   /** The caller is not a system administrator. */
   readonly isRestricted?: boolean | undefined;
+  /** The objects that the plan has read. A change is refused if its object differs by then. */
+  readonly basedOn?: readonly StoredObject[];
   onOutcome?(outcome: Outcome): unknown;
 }
 
@@ -28,6 +31,7 @@ export async function applyChanges(
   options: ApplyOptions = {},
 ): Promise<Outcome[]> {
   const inventory = createInventory(api, options.isRestricted);
+  const conditions = options.basedOn && createConditions(options.basedOn);
   const outcomes: Outcome[] = [];
   const failed: Change[] = [];
   for (const change of changes) {
@@ -35,7 +39,7 @@ export async function applyChanges(
     const blocker = failed.find((each) => blocks(each, change, kind));
     const error = blocker
       ? `skipped, because ${blocker.kind} ${blocker.name} was refused`
-      : await attempt(inventory, kind, change);
+      : await attempt(inventory, kind, change, conditions);
     outcomes.push({ change, error });
     await options.onOutcome?.({ change, error });
     if (error === null) continue;
@@ -60,11 +64,17 @@ function blocks(failed: Change, change: Change, kind: Kind): boolean {
   );
 }
 
-async function attempt(inventory: Inventory, kind: Kind, change: Change): Promise<string | null> {
+async function attempt(
+  inventory: Inventory,
+  kind: Kind,
+  change: Change,
+  conditions: Conditions | undefined,
+): Promise<string | null> {
   const { action, keys, after, fields } = change;
   const key = keys.at(-1) ?? "";
   try {
-    const scope = await inventory.scopeOf(kind, keys.slice(0, -1));
+    const plain = await inventory.scopeOf(kind, keys.slice(0, -1));
+    const scope = conditions ? { ...plain, api: conditions.apiFor(plain, kind, change) } : plain;
     if (action === "delete") {
       await kind.remove?.(scope, await inventory.idOf(kind, keys), key);
       await inventory.forget(kind, keys);

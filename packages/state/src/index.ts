@@ -11,7 +11,7 @@ export { withFollowedRules } from "./followed-rules.ts";
 export { withStoredPatterns } from "./literal-patterns.ts";
 export { type Plan, planChanges } from "./plan.ts";
 export { notesOnDefaults, withProjectDefaults } from "./project-defaults.ts";
-export { readDocument } from "./read.ts";
+export { type Reading, readDocument } from "./read.ts";
 export type { Wanted } from "./read-needs.ts";
 export { withStoredSafeguards } from "./safeguards.ts";
 export {

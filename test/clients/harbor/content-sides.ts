@@ -2,9 +2,9 @@
 
 import { once } from "node:events";
 import { createServer } from "node:http";
-import type { AddressInfo } from "node:net";
 import { pathToFileURL } from "node:url";
 import { createNodeEnv } from "@sampan/env/node";
+import { freePort } from "@sampan/env/testing/ports";
 import { connectHarbor, connectSampan, type Finding } from "@sampan/state/harbor";
 import { root } from "../../harness/root.ts";
 import type { Server } from "./servers.ts";
@@ -61,10 +61,14 @@ export async function serveReplies(replyTo: (path: string) => Promise<Reply>) {
     const body =
       base64 === undefined ? Buffer.from(JSON.stringify(json)) : Buffer.from(base64, "base64");
     response.writeHead(status, { "content-type": type, "content-length": body.length }).end(body);
-  }).listen(0, "127.0.0.1");
-  await once(server, "listening");
+  });
+  // Tests rely on refused connections after `close`, so no other server may get the port.
+  const port = await freePort();
+  // On a busy machine, the idle timeout could close a connection just as a client reuses it.
+  server.keepAliveTimeout = 0;
+  await once(server.listen(port, "127.0.0.1"), "listening");
   return {
-    url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    url: `http://127.0.0.1:${port}`,
     login: { username: "admin", password: "unused" },
     async close() {
       server.close().closeAllConnections();

@@ -4,7 +4,7 @@ import { equal } from "node:assert/strict";
 import { join } from "node:path";
 import { type Api, readDocument } from "@sampan/state";
 import type { ImportReport } from "@sampan/state/harbor";
-import { tryRun } from "../../harness/command.ts";
+import { type CommandResult, tryRun } from "../../harness/command.ts";
 import { root } from "../../harness/root.ts";
 import { sampanProgram } from "../registry/registry-under-test.ts";
 import type { Server } from "./servers.ts";
@@ -30,8 +30,12 @@ export function importCommand(from: Address, to: Address, common: readonly strin
     SAMPAN_PASSWORD: to.login.password,
     HARBOR_PASSWORD: from.login.password,
   };
-  const run = (...flags: string[]) =>
-    tryRun(process.execPath, [...args, ...flags], { environment });
+  async function run(...flags: string[]): Promise<CommandResult> {
+    const result = await tryRun(process.execPath, [...args, ...flags], { environment });
+    // The harness also sends SIGKILL if the test itself is interrupted.
+    equal(result.signal, undefined, `the import was ended by ${result.signal}: ${result.stderr}`);
+    return result;
+  }
   async function report(...flags: string[]): Promise<ImportReport> {
     const { code, stdout, stderr } = await run("--json", ...flags);
     if (stdout === "") throw new Error(`the import exited with ${code}: ${stderr}`);

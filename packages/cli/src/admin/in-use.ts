@@ -50,3 +50,11 @@ export async function confirmDeletion(
   if (call.options.yes === true) for (const line of running) warn(call.terminal, line);
   else if (isNeeded || running.length > 0) await confirm(call, [...running, what].join("\n"));
 }
+
+/** Returns the condition that limits a deletion to what was confirmed. `--yes` confirms whatever exists. */
+export function ifShown<Condition>(
+  call: Call<{ readonly yes?: boolean }>,
+  condition: Condition,
+): Condition | undefined {
+  return call.options.yes === true ? undefined : condition;
+}

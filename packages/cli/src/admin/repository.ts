@@ -15,7 +15,7 @@ import { printDone, printObject, yesOption } from "./client/results.ts";
 import type { ServerClient } from "./client/server-client.ts";
 import { wholeSeconds } from "./client/times.ts";
 import { type Noun, verb } from "./client/verb.ts";
-import { confirmDeletion, runningLines } from "./in-use.ts";
+import { confirmDeletion, ifShown, runningLines } from "./in-use.ts";
 import {
   type DeleteOptions,
   permanentOption,
@@ -187,7 +187,7 @@ const remove = verb<DeleteOptions>({
     }
     const deleted = await call.server.demand(`DELETE ${repositoryRoute}`, {
       params: named,
-      query: { permanent: call.options.permanent },
+      query: { permanent: call.options.permanent, artifact_count: ifShown(call, count) },
     });
     printDone(call, { text: `deleted ${name} with ${what}`, json: { name, artifacts: count } });
     warnOfHeld(call, deleted.body);

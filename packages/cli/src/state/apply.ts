@@ -8,6 +8,7 @@ import {
   notesOnDefaults,
   type Plan,
   planChanges,
+  type Reading,
   withFollowedRules,
   withProjectDefaults,
   withStoredPatterns,
@@ -43,7 +44,8 @@ export async function runApply(call: Call<ApplyOptions>): Promise<void> {
   }
   const { document, lineOf } = await readDocumentFile(terminal, file);
   const wanted = { document, prune: prune === true };
-  const { document: current, facts, notes: unread } = await readServer(server, wanted);
+  const reading = await readServer(server, wanted);
+  const { document: current, facts, notes: unread } = reading;
   const listed = withFollowedRules(current, withStoredPatterns(current, document));
   const { document: desired, notes: safeguards } = withStoredSafeguards(current, listed, prune);
   const plan = planChanges(current, withProjectDefaults(current, desired, prune), {
@@ -75,11 +77,7 @@ export async function runApply(call: Call<ApplyOptions>): Promise<void> {
   if (prune && !dryRun && changes.some(({ warning }) => warning !== undefined)) {
     await confirm(call, "The plan weakens rules that protect images.");
   }
-  const { applied, error } = await carryOut(
-    call,
-    dryRun ? [] : changes,
-    facts.rights !== undefined,
-  );
+  const { applied, error } = await carryOut(call, dryRun ? [] : changes, reading);
   const total = `${changes.length} ${changes.length === 1 ? "change" : "changes"}`;
   if (options.json) {
     printJson(terminal, {
@@ -102,12 +100,13 @@ export async function runApply(call: Call<ApplyOptions>): Promise<void> {
 }
 
 /** Stops at the first change that is refused or gets no response. */
-async function carryOut({ server }: Call, changes: readonly Change[], isRestricted: boolean) {
+async function carryOut({ server }: Call, changes: readonly Change[], reading: Reading) {
   const result = { applied: 0, error: null as string | null };
   const api = apiOf(server, () => objectOf(changes[result.applied] as Change));
   try {
     await applyChanges(api, changes, {
-      isRestricted,
+      isRestricted: reading.facts.rights !== undefined,
+      basedOn: reading.objects,
       onOutcome({ error }) {
         if (error === null) result.applied += 1;
         result.error = error;

@@ -14,8 +14,11 @@ const requestsMax = 32;
 export function apiOf(server: ServerClient, subject?: () => string): Api {
   return {
     url: server.url,
-    send: (method, path, body) =>
-      server.send(method, apiBase + path, body, { subject: subject?.() }),
+    send: (method, path, body, ifMatch) =>
+      server.send(method, apiBase + path, body, {
+        subject: subject?.(),
+        ...(ifMatch !== undefined && { headers: { "if-match": ifMatch } }),
+      }),
   };
 }
 

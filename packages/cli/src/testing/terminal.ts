@@ -19,6 +19,8 @@ export interface TestTerminalOptions {
   readonly input?: string;
   /** The user's replies to prompts, in order. If unset, the terminal is not interactive. */
   readonly answers?: readonly string[];
+  /** Runs while a prompt waits for its reply. */
+  readonly whileAsking?: () => Promise<unknown>;
 }
 
 export function createTestTerminal(options: TestTerminalOptions = {}): TestTerminal {
@@ -43,6 +45,7 @@ export function createTestTerminal(options: TestTerminalOptions = {}): TestTermi
     ask: async (question) => {
       if (answers === undefined) return null;
       said.err += question;
+      await options.whileAsking?.();
       return answers.shift() ?? "";
     },
     logStream: {

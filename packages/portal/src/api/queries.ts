@@ -23,6 +23,7 @@ import type { ReactNode } from "react";
 import { commonText } from "../i18n/shared-messages.ts";
 import { ApiError, isRejected, noSessionRenewal, type Parts, requestAny } from "./client.ts";
 import { consolePart } from "./console.ts";
+import { recordText } from "./messages.ts";
 import { useReportScope } from "./reported.ts";
 
 export const sessionKey = ["session"];
@@ -190,6 +191,8 @@ export function notify(
 }
 
 export function describeError(error: Error): string {
+  if (error instanceof ApiError && error.code === "record-changed")
+    return `${recordText("changed")} ${recordText("confirmHint")}`;
   return error instanceof ApiError && error.status === 0
     ? commonText(consolePart === null ? "unreachable" : "consoleUnreachable")
     : error.message;

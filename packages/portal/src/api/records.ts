@@ -3,7 +3,7 @@
 // otherwise sends its request with the record's ETag.
 
 import type { BodyOf, Endpoint, ParamsOf, ReadEndpoint, ReplyOf } from "@sampan/registry/api";
-import { contentOf } from "@sampan/registry/schema";
+import { contentOf, unknownETag } from "@sampan/registry/schema";
 import { ApiError, RecordChangedError, requestAny } from "./client.ts";
 import { describeDifference, type LabelOf } from "./difference-text.ts";
 import { differencesOf } from "./differences.ts";
@@ -45,8 +45,9 @@ export async function ifUnchanged<E extends ReadEndpoint, Output, Part = ReplyOf
 ): Promise<Output> {
   const { shown, part = (record) => record as Part } = seen;
   const key = `${pathOf(endpoint, seen)} ${JSON.stringify(contentOf(shown))}`;
+  let lastETag = unknownETag;
   for (let attempt = 1; ; attempt++) {
-    const { record, headers } = await read(endpoint, seen);
+    const { record, headers } = await read(endpoint, seen, lastETag);
     const current = await part(record);
     if (current === undefined) throw new Error(recordText("gone"));
     const differences = differencesOf(reported.has(key) ? reported.get(key) : shown, current);
@@ -67,6 +68,7 @@ export async function ifUnchanged<E extends ReadEndpoint, Output, Part = ReplyOf
     } catch (error) {
       const isRace = error instanceof ApiError && error.code === "record-changed";
       if (!isRace || attempt === attemptsMax) throw error;
+      lastETag = error.headers.get("ETag") ?? unknownETag;
     }
   }
 }
@@ -74,9 +76,11 @@ export async function ifUnchanged<E extends ReadEndpoint, Output, Part = ReplyOf
 const pathOf = (endpoint: Endpoint, { params }: { readonly params?: object }): string =>
   (keyOf as (endpoint: Endpoint, params?: object) => string)(endpoint, params);
 
+/** `lastETag` is from the last refusal, which is how a role that may not read the record gets one. */
 async function read<E extends ReadEndpoint>(
   endpoint: E,
   { params, query }: At<E>,
+  lastETag: string,
 ): Promise<{ readonly record: ReplyOf<E>; readonly headers: Condition }> {
   try {
     const response = await requestAny(endpoint, { params, query });
@@ -90,7 +94,8 @@ async function read<E extends ReadEndpoint>(
     if (!(error instanceof ApiError && [403, 500].includes(error.status))) throw error;
     const record = await readFromList(pathOf(endpoint, { params }));
     if (record === undefined) throw error;
-    return { record: record as ReplyOf<E>, headers: {} };
+    const headers: Condition = error.status === 403 ? { "If-Match": lastETag } : {};
+    return { record: record as ReplyOf<E>, headers };
   }
 }
 
@@ -104,6 +109,8 @@ async function readFromList(path: string): Promise<Fields | undefined> {
     .flatMap(([, page]) => page?.rows ?? []);
   const id = decodeURIComponent(path.slice(slash + 1));
   const rowWith = (field: string) => rows.find((row) => String(row[field]) === id);
+  const project = /^\/projects\/([^/]+)\/repositories\//.exec(path)?.[1];
+  if (project) return rows.find(({ name }) => name === `${project}/${decodeURIComponent(id)}`);
   return path.includes("/preheat/") ? rowWith("name") : (rowWith("id") ?? rowWith("uuid"));
 }
 

@@ -5,7 +5,7 @@ export { denyAnonymous } from "./api/anonymous-access.ts";
 export { scheduleState, viaRoute } from "./api/audit-state.ts";
 export { authorize } from "./api/authorization.ts";
 export { headersFor, identifyCaller } from "./api/caller.ts";
-export { withConditions } from "./api/conditions.ts";
+export { deleteIfCount, withConditions } from "./api/conditions.ts";
 export { denyIfExpiring } from "./api/delegation.ts";
 export {
   type ApiFailure,

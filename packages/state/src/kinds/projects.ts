@@ -274,15 +274,11 @@ export const quota: Kind<string> = {
     const hasDefault = Number(await readSetting(scope, "storage_per_project")) > 0;
     return bytes > 0 || hasDefault ? [{ id: 0, value: sizeText(bytes) }] : [];
   },
+  // A project's PUT also takes the limit, but the project's ETag does not cover it.
   async create(scope, value) {
-    const storage = bytesOf(value);
-    if (!scope.isRestricted)
-      return send(scope.api, "PUT /projects/:project", {
-        params: projectParams(scope),
-        body: { storage_limit: storage },
-      });
     const params = { id: String((await readQuota(scope))?.id) };
-    return send(scope.api, "PUT /quotas/:id", { params, body: { hard: { storage } } });
+    const body = { hard: { storage: bytesOf(value) } };
+    return send(scope.api, "PUT /quotas/:id", { params, body });
   },
 };
 

@@ -158,7 +158,8 @@ export const permissionFlow: TabCheck = {
     await signIn("narrow", password);
 
     // The role cannot read a single record, so the page compares the row of the list.
-    allowStatus(403, /\/(?:robots|policies)\/\d+$/);
+    // It gets the ETag from a refusal.
+    for (const status of [403, 412]) allowStatus(status, /\/(?:robots|policies)\/\d+$/);
     for (const [tab, row] of [
       ["webhooks", "hook"],
       ["robots", "+ci"],

@@ -48,7 +48,7 @@ const repeatedWarning: TabCheck = {
 };
 
 const emptiedBin: TabCheck = {
-  name: "lists the entries that reached the recycle bin after the question to empty it",
+  name: "spares the entries that reached the recycle bin after the question to empty it",
   user: "admin",
   context: { locale: "zh-CN", viewport: { width: 375, height: 667 } },
   async run({ page, settle }, { site }) {
@@ -65,13 +65,9 @@ const emptiedBin: TabCheck = {
     await dialog.getByText("全部 1 个条目").waitFor();
     await settle();
     await discard("later");
-    await button(dialog, "永久删除").click();
-    await dialog.getByRole("alert").getByText(`${name}:later`).waitFor();
-    await dialog.getByText("全部 2 个条目").waitFor();
-    await settle();
-    equal(await count(), 2);
     await submit(dialog, "永久删除");
-    equal(await count(), 0);
+    await tableRow(page, "later").waitFor();
+    equal(await count(), 1);
   },
 };
 

@@ -186,3 +186,25 @@ test("a change that is based on a record is sent only while the record is the sa
     ['"1"', undefined],
   );
 });
+
+test("a caller that may not read a record compares its row after it has the ETag", async (context) => {
+  let row = '{"name":"a"}';
+  const server = await startScriptedServer(context, (): Scripted => {
+    const { method, path, headers } = server.asked.at(-1) ?? {};
+    if (method === "GET") return { status: path?.endsWith("/1") ? 403 : 200, body: `[${row}]` };
+    const status = headers?.["if-match"] === '"1"' ? 200 : 412;
+    return { status, body: "", headers: { etag: '"1"' } };
+  });
+  const client = createServerClient(server.url, ann);
+  const [basedOn] = (await client.demand("GET /labels", { query: { scope: "g" } })).body;
+  const remove = () => client.demand("DELETE /labels/:label", { params: { label: 1 }, basedOn });
+  await remove();
+  row = '{"name":"b"}';
+  match(await messageOf(remove()), /^nothing was done, because the record was changed/);
+  deepEqual(
+    server.asked
+      .filter(({ method }) => method === "DELETE")
+      .map(({ headers }) => headers["if-match"]),
+    ['"unknown"', '"1"', '"unknown"'],
+  );
+});

@@ -1,21 +1,15 @@
 // The HTTP client of the admin verbs. server-errors.ts turns each failure into a one-line message.
 
-import { isObject, tryParseJson } from "@sampan/env/parse";
+import { tryParseJson } from "@sampan/env/parse";
 import type { HttpResponse } from "@sampan/oci/remote";
-import {
-  type AnyParts,
-  type Endpoint,
-  hasSameContent,
-  type ReplyOf,
-  type RequestOf,
-  type Rest,
-} from "@sampan/registry/api";
+import type { AnyParts, Endpoint, ReplyOf, RequestOf, Rest } from "@sampan/registry/api";
 import { CommandFailure } from "../../failure.ts";
 import type { Terminal } from "../../terminal.ts";
 import { type CredentialOptions, type Credentials, findCredentials } from "./credentials.ts";
 import { lastServer } from "./known-server.ts";
 import { lineOf } from "./paths.ts";
-import { describeErrorResponse, recordChanged, unreachable } from "./server-errors.ts";
+import { createRecordReads } from "./record-reads.ts";
+import { describeErrorResponse, unreachable } from "./server-errors.ts";
 import { createWarningPrinter, type WarningPrinter } from "./server-warnings.ts";
 import {
   type ApiRequest,
@@ -149,18 +143,18 @@ export function createServerClient(
     );
     return { ...response, ok: response.status >= 200 && response.status < 300 };
   };
-  /** The GET that returned each body, so that a change which is based on it need not read it again. */
-  const reads = new WeakMap<object, { readonly path: string; readonly answer: Answer<unknown> }>();
-  const conditionFor = async (path: string, basedOn: object) => {
-    const read = reads.get(basedOn);
-    return conditionOn(read?.path === path ? read.answer : await send("GET", path), basedOn);
-  };
+  const records = createRecordReads((path) => send("GET", path));
   const ask = async <Body>(endpoint: Endpoint, parts: Parts = {}) => {
     const { method, path } = lineOf(endpoint, parts);
     const { basedOn, recordPath = path } = parts;
-    const headers = { ...parts.headers, ...(basedOn && (await conditionFor(recordPath, basedOn))) };
-    const answer = await send(method, path, parts.body ?? parts.harborBody, { ...parts, headers });
-    if (method === "GET" && isObject(answer.body)) reads.set(answer.body, { path, answer });
+    const sendWith = (condition?: RequestOptions["headers"]) => {
+      const headers = { ...parts.headers, ...condition };
+      return send(method, path, parts.body ?? parts.harborBody, { ...parts, headers });
+    };
+    const answer = await (basedOn
+      ? records.ifUnchanged(recordPath, basedOn, sendWith)
+      : sendWith());
+    if (method === "GET") records.remember(path, answer);
     // The compiler has compared the route's handler with the type of its reply.
     return answer as Answer<Body>;
   };
@@ -189,17 +183,6 @@ export function createServerClient(
     },
     refused,
   };
-}
-
-/**
- * Commands find most records in a list, which has no ETag for each, so the record is read again. Harbor
- * sends no ETag, and a caller that may not read the record gets none; the request is then unconditional.
- */
-function conditionOn(current: Answer<unknown>, basedOn: object): Readonly<Record<string, string>> {
-  const etag = current.ok ? current.headers.get("etag") : null;
-  if (!etag) return {};
-  if (!hasSameContent(current.body, basedOn)) throw new CommandFailure(recordChanged);
-  return { "if-match": etag };
 }
 
 /** Returns the first of: the flag, SAMPAN_URL, the last login, the address of `sampan up`. */

@@ -19,7 +19,7 @@ import type { ServerClient } from "../client/server-client.ts";
 import { limitSize, parseLimit } from "../client/sizes.ts";
 import { wholeSeconds } from "../client/times.ts";
 import { type Call, type Noun, verb } from "../client/verb.ts";
-import { confirmDeletion, runningLines } from "../in-use.ts";
+import { confirmDeletion, ifShown, runningLines } from "../in-use.ts";
 import { findRegistry } from "../registry.ts";
 import {
   confirmPeriod,
@@ -275,7 +275,11 @@ const remove = verb<DeleteOptions>({
     if (count > 0 && !recursive) await deleteRepositories(call, name);
     const { body } = await server.demand("DELETE /projects/:project", {
       params: { project: name },
-      query: { recursive: recursive || undefined, permanent: call.options.permanent },
+      query: {
+        recursive: recursive || undefined,
+        permanent: call.options.permanent,
+        repo_count: period === undefined ? undefined : ifShown(call, count),
+      },
     });
     printDone(call, { text: `deleted project ${name}`, json: { name, repositories: count } });
     warnOfHeld(call, body);

@@ -133,3 +133,40 @@ test("a backup has the bin, the history and the periods", async (context) => {
   match(await there("trash status"), /1d \(the system setting/);
   await copy.stop();
 });
+
+test("a confirmed deletion or purge spares what arrives while it asks", async (context) => {
+  const { sampan, url } = await startAdminSession(context);
+  const asking = (whileAsking: () => Promise<unknown>) => ({ answers: ["y"], whileAsking });
+  const discard = async (tag: string): Promise<void> => {
+    await pushImage(url, "team/old", tag);
+    await sampan(`artifact delete team/old:${tag} --yes`);
+  };
+  await sampan("project create team --trash-retention 2w");
+  await discard("seen");
+  for (const [target, tag] of [
+    ["team", "later"],
+    ["team/old", "latest"],
+  ] as const) {
+    await sampan(
+      `trash purge ${target}`,
+      /^purged 1 entry/,
+      asking(() => discard(tag)),
+    );
+    const left: { tags: string[] }[] = JSON.parse(await sampan("trash list team --json"));
+    deepEqual(
+      left.map(({ tags }) => tags),
+      [[tag]],
+    );
+  }
+
+  await pushImage(url, "team/app", "a");
+  for (const [line, repository] of [
+    ["repository delete team/app --permanent", "team/app"],
+    ["project delete team --permanent", "team/web"],
+  ] as const) {
+    const pushing = asking(() => pushImage(url, repository, "b"));
+    await sampan(line, /nothing was done, because/, { ...pushing, ...failure });
+    await sampan(`tag list ${repository} -q`, /^b$/m);
+    await sampan(line, /^deleted /, { answers: ["y"] });
+  }
+});

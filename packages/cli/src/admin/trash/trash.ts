@@ -2,7 +2,11 @@
 
 import { formatBytes } from "@sampan/env/parse";
 import { ownerOf } from "@sampan/registry/api";
-import type { ApiDeletedProject, ApiTrashEntry } from "@sampan/registry/schema";
+import {
+  type ApiDeletedProject,
+  type ApiTrashEntry,
+  trashMarkHeader,
+} from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
 import { rejectUnused } from "../../input.ts";
 import { parseId, stateOf } from "../client/executions.ts";
@@ -10,7 +14,7 @@ import { printList, printRows, type Rows } from "../client/lists.ts";
 import { printDone, printObject, yesOption } from "../client/results.ts";
 import { wholeSeconds } from "../client/times.ts";
 import { type Call, type Noun, verb } from "../client/verb.ts";
-import { confirmDeletion, runningLines } from "../in-use.ts";
+import { confirmDeletion, ifShown, runningLines } from "../in-use.ts";
 import { causeText } from "../tag-history.ts";
 import { entryCount, findStatus, periodText, usageText, warnOfHeld } from "./notices.ts";
 import { countsText, restoreVerb, tagsText } from "./restore.ts";
@@ -133,7 +137,7 @@ const purge = verb<PurgeOptions>({
     const query = isLocal ? { ...selected, remote: false } : selected;
     const isAll = Object.values(query).every((value) => value === undefined);
     // This list includes the other entries of the same artifacts, which the purge removes too.
-    const purged = isAll ? query : { ...query, purge: true };
+    const purged = { ...query, purge: true };
     const list = "GET /projects/:project/trash";
     if (call.options.dryRun) return printList(call, list, { ...entryRows, params, query: purged });
     const { headers } = await call.server.demand(list, {
@@ -153,7 +157,10 @@ const purge = verb<PurgeOptions>({
     );
     const { body } = await call.server.demand("DELETE /projects/:project/trash", {
       params,
-      query: isAll ? { all: true } : query,
+      query: {
+        ...(isAll ? { all: true } : query),
+        mark: ifShown(call, headers.get(trashMarkHeader) ?? undefined),
+      },
     });
     printDone(call, { text: `purged ${entryCount(body.entries)}`, json: body });
     warnOfHeld(call, body);

@@ -44,7 +44,12 @@ export function DeleteRepositoriesDialog({
         return ifUnchanged(
           `GET ${repositoryRoute}`,
           { params, shown: part(row), part },
-          (headers) => send(`DELETE ${repositoryRoute}`, { params, query, headers }),
+          (headers, { artifacts }) =>
+            send(`DELETE ${repositoryRoute}`, {
+              params,
+              query: { ...query, artifact_count: artifacts },
+              headers,
+            }),
         );
       }}
       findInUse={({ name }, isPermanent) => {

@@ -63,10 +63,10 @@ function DeleteDialog({ onClose }: { onClose: () => void }): ReactNode {
             shown: { repositories: count },
             part: ({ repo_count = 0 }) => ({ repositories: repo_count }),
           },
-          (headers) =>
+          (headers, { repositories }) =>
             send("DELETE /projects/:project", {
               params,
-              query: { recursive: isConfirmed, ...query },
+              query: { recursive: isConfirmed, repo_count: repositories, ...query },
               headers,
             }),
         )
@@ -93,7 +93,7 @@ function DeleteDialog({ onClose }: { onClose: () => void }): ReactNode {
         {obstacle !== undefined && (
           <Alert color="red">{t("deleteBlocked", { reason: obstacle })}</Alert>
         )}
-        {count > 0 && (
+        {count > 0 && obstacle === undefined && (
           <TextInput
             data-autofocus
             label={t("typeName", { name })}

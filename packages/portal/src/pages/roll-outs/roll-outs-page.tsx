@@ -51,7 +51,7 @@ export function RollOutsPage(): ReactNode {
       cell: (row) => (
         <Stack gap={4}>
           <CountsBar rollOut={row} size={6} />
-          <Text size="xs" c="dimmed" className="nowrap">
+          <Text size="xs" c="dimmed">
             {t("reached", { done: row.counts.done, count: totalOf(row) })}
           </Text>
         </Stack>

@@ -1,51 +1,43 @@
-// Asks before it empties a project's recycle bin, and again if entries have arrived since it opened.
+// Asks before it empties a project's recycle bin. Entries that arrive after the question stay.
 
-import type { ApiTrashEntry } from "@sampan/registry/schema";
+import { trashMarkHeader } from "@sampan/registry/schema";
+import { useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
-import { send } from "../../api/client.ts";
-import { useShown } from "../../api/edits.ts";
-import { usePage } from "../../api/queries.ts";
-import { ifUnchanged } from "../../api/records.ts";
+import { request, send } from "../../api/client.ts";
+import { keyOf } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
 import { Loaded } from "../../components/states.tsx";
-import { shortDigest } from "../artifact/artifact-facts.ts";
 import { InUseDialog } from "./in-use.tsx";
 import { useText } from "./messages.ts";
 import { reportPurge } from "./outcomes.tsx";
 
-const nameOf = ({ repository, tags: [tag], digest }: ApiTrashEntry): string =>
-  `${repository}${tag === undefined ? "" : `:${tag}`}@${shortDigest(digest)}`;
-
 export function EmptyDialog({ onClose }: { readonly onClose: () => void }): ReactNode {
   const t = useText();
   const params = { project: useProject().project.name };
-  const newest = usePage("GET /projects/:project/trash", { params, query: { page_size: 1 } });
-  const shown = useShown(newest.data, newest.isFetchedAfterMount && newest.data !== undefined);
-  // The IDs sort by the time of the deletion.
-  const part = (entries: readonly ApiTrashEntry[] | null) => ({
-    added: (entries ?? []).filter(({ id }) => id > (shown?.rows[0]?.id ?? "")).map(nameOf),
+  const shown = useQuery({
+    queryKey: [keyOf("GET /projects/:project/trash", params), "mark"],
+    // Only a failed attempt reloads it, so the number does not change just before a click.
+    staleTime: Number.POSITIVE_INFINITY,
+    gcTime: 0,
+    async queryFn({ signal }) {
+      const query = { purge: true, page_size: 1 };
+      const { headers } = await request("GET /projects/:project/trash", { params, query, signal });
+      return { count: Number(headers.get("X-Total-Count")), mark: headers.get(trashMarkHeader) };
+    },
   });
-  const labelOf = () => t("newEntries");
-  const empty = () =>
-    ifUnchanged(
-      "GET /projects/:project/trash",
-      { params, query: { page_size: 100 }, shown: part([]), part, labelOf },
-      () => send("DELETE /projects/:project/trash", { params, query: { all: true } }),
-    );
+  const query = { all: true, mark: shown.data?.mark };
   return (
     <InUseDialog
       findInUse={() => [send("GET /projects/:project/trash/in-use", { params })]}
-      scope={newest.data?.rows[0]?.id ?? ""}
+      scope={query.mark ?? ""}
       title={t("emptyBin")}
       submitLabel={t("purge")}
-      isDisabled={!newest.isFetchedAfterMount || shown === undefined}
-      submit={() => empty().then(reportPurge)}
+      isDisabled={shown.data === undefined}
+      submit={() => send("DELETE /projects/:project/trash", { params, query }).then(reportPurge)}
       onClose={onClose}
     >
-      <Loaded query={newest}>
-        {({ total }) =>
-          `${t("emptyWarning", { name: params.project, count: total })} ${t("cannotUndo")}`
-        }
+      <Loaded query={shown}>
+        {({ count }) => `${t("emptyWarning", { name: params.project, count })} ${t("cannotUndo")}`}
       </Loaded>
     </InUseDialog>
   );

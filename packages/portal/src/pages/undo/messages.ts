@@ -89,7 +89,6 @@ export const { useText, text } = defineMessages(
     emptyBin: "Empty the bin",
     emptyWarning_one: "The only entry in the recycle bin of {{name}} will be deleted.",
     emptyWarning_other: "All {{count}} entries in the recycle bin of {{name}} will be deleted.",
-    newEntries: "New in the recycle bin",
     purged: "Deleted permanently",
     purgedButHeld_one: "Deleted permanently, but 1 blob is still in use",
     purgedButHeld_other: "Deleted permanently, but {{count}} blobs are still in use",
@@ -151,6 +150,9 @@ export const { useText, text } = defineMessages(
 
     deletedProjects: "Deleted projects",
     noDeletedProjects: "No deleted projects",
+    restoredParts:
+      "This restores the project with its members, settings, deleted repositories and robots. " +
+      "The robots' secrets then work again.",
     projectRestoreHint:
       "A system administrator can restore the project with its members, settings, deleted " +
       "repositories and robots. The robots' secrets then work again.",
@@ -243,7 +245,6 @@ export const { useText, text } = defineMessages(
     purgePresentWarning: "仅删除此条目，且无法撤销。制品仍保留在镜像仓库中。",
     emptyBin: "清空回收站",
     emptyWarning: "将删除 {{name}} 回收站中的全部 {{count}} 个条目。",
-    newEntries: "回收站中的新条目",
     purged: "已永久删除",
     purgedButHeld: "已永久删除，但仍有 {{count}} 个 Blob 被使用",
     "held-artifact": "被 {{name}} 使用",
@@ -304,6 +305,8 @@ export const { useText, text } = defineMessages(
 
     deletedProjects: "已删除的项目",
     noDeletedProjects: "没有已删除的项目",
+    restoredParts:
+      "将恢复项目及其成员、设置、已删除的镜像仓库和机器人账户。机器人账户的密钥随之重新生效。",
     projectRestoreHint:
       "系统管理员可恢复项目及其成员、设置、已删除的镜像仓库和机器人账户。机器人账户的密钥随之重新生效。",
     nameTaken: "名称 {{name}} 已被其他项目使用。",

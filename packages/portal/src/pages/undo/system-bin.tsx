@@ -127,7 +127,7 @@ function RestoreProjectDialog({
       onDone={setRestored}
       onClose={onClose}
     >
-      <Text size="sm">{t("projectRestoreHint")}</Text>
+      <Text size="sm">{t("restoredParts")}</Text>
       <TextInput
         data-autofocus
         label={common("name")}

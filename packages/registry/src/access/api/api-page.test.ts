@@ -60,8 +60,22 @@ record only if it is still the same. Otherwise nothing happens, and the response
 | the start of a retention, replication or preheat execution | its policy |
 | the deletion of an artifact | the whole list of its tags |
 
+The 412 has the current \`ETag\`. A caller that may change a record but not read it sends \`If-Match: "unknown"\`
+to get it, then checks the record's row in the list.
+
 A replication that was started with a condition fails if its policy's source, destination, filters or
-overwriting change before it has ended.
+overwriting, or the remote registry's URL, change before it has ended.
+
+Query parameters limit a deletion to what was read. The portal sends them, and so do the commands unless
+they get \`--yes\`.
+
+| DELETE of | Parameter | Effect |
+|---|---|---|
+| a repository | \`artifact_count\` | 412 if the count differs; a push during the request may be deleted |
+| a project | \`repo_count\` | 412 if the count differs |
+| a project's \`trash\` | \`mark\` | later entries stay; 412 if a deletion that had begun earlier has added one |
+
+The mark is the header \`X-Trash-Mark\` of the recycle bin's list with \`purge=true\`.
 
 An ETag leaves out status, such as a webhook's backlog or a quota's usage. The OpenAPI document marks each
 operation that takes the header. Any other change responds to it with 400.

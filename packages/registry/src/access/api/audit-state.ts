@@ -10,7 +10,7 @@ import type { ReadState } from "./route.ts";
 /** A change to an item after this page is logged without values. */
 const wholeList = { page: 1, page_size: 1_000 };
 
-/** Uses the handler of a GET route, which must do no IO but `get` and `scan` on `context.store`. */
+/** Uses the handler of a GET route, which must do no IO but reads of `context.store`. */
 export function viaRoute(operation: string): ReadState {
   return async (reader, { context, request, routes }) => {
     const route = routes.find((each) => each.operation === operation);
@@ -28,6 +28,8 @@ export function viaRoute(operation: string): ReadState {
   };
 }
 
+const latin1 = (bytes: Uint8Array): string => Buffer.from(bytes).toString("latin1");
+
 function storeOver(reader: Reader | Snapshot): Store {
   const refuse = (): never => {
     throw new Error("the state of an object can use only the reads of a transaction");
@@ -37,7 +39,13 @@ function storeOver(reader: Reader | Snapshot): Store {
     get: (key) => reader.get(key),
     getMany: (keys) => reader.getMany(keys),
     scan: (range, options) => reader.scan(range, options),
-    scanLatin1: refuse,
+    async scanLatin1(range, options) {
+      const entries = await reader.scan(range, options);
+      return {
+        keys: entries.map(({ key }) => latin1(key)),
+        values: entries.map(({ value }) => latin1(value)),
+      };
+    },
     scanJoined: refuse,
     count: "count" in reader ? (range, options) => reader.count(range, options) : refuse,
     release: () => {},

@@ -6,8 +6,9 @@ import type { Store } from "@sampan/kv/txn";
 import { outboxRows } from "../../base/events/tables.ts";
 import { withSnapshot } from "../../base/meta/snapshot.ts";
 import { pushImage, repository, testImage } from "../../base/meta/testing/meta-world.ts";
-import { apiBase } from "../../base/schema/index.ts";
+import { apiBase, unknownETag } from "../../base/schema/index.ts";
 import { readScript } from "../../operation/audit/recording/testing/script.ts";
+import { basic } from "../auth/testing/auth-world.ts";
 import { recordRouteOf } from "./conditions.ts";
 import type { Route } from "./route.ts";
 import { type Api, admin, check } from "./testing/api-world.ts";
@@ -164,4 +165,75 @@ check("a deletion by tag spares an image that was pushed after the tags were rea
   await push("new");
   equal(await remove(old), 412);
   equal(await remove(await tagAt(api, `${path}/tags`)), 200);
+});
+
+for (const [path, query] of [
+  ["/projects/team/repositories/app", "permanent=true&artifact_count"],
+  ["/projects/team", "recursive=true&repo_count"],
+]) {
+  check(`DELETE ${path} deletes nothing unless it finds the expected count`, async (api) => {
+    for (const [name, tag] of [
+      ["app", "a"],
+      ["app", "b"],
+      ["web", "a"],
+    ] as const)
+      await pushImage(api.store, repository(`team/${name}`), testImage(tag), [tag]);
+    const headers = { "If-Match": await tagAt(api, apiBase + path) };
+    const remove = (count: number) =>
+      api.call(`DELETE ${apiBase}${path}?${query}=${count}`, { headers });
+    const events = await countEvents(api.store);
+    for (const count of [0, 1, 3]) {
+      const refused = await remove(count);
+      equal(refused.headers.get("x-sampan-error-code"), "record-changed");
+      ok(refused.text.includes(`is 2, not ${count}`), refused.text);
+    }
+    equal((await remove(-1)).status, 400);
+    equal(await countEvents(api.store), events);
+    equal((await remove(2)).status, 200);
+    equal((await api.call(`GET ${apiBase}${path}`)).status, 404);
+  });
+}
+
+check(
+  "a caller that may change a record but not read it gets its ETag from a refusal",
+  async (api) => {
+    const created = await api.call(`POST ${apiBase}/projects/team/webhook/policies`, {
+      body: hook("first"),
+    });
+    const path = created.headers.get("location") ?? "";
+    const access = [{ resource: "notification-policy", action: "update" }];
+    const permissions = [{ kind: "project", namespace: "team", access }];
+    const { json: robot } = await api.call(`POST ${apiBase}/robots`, {
+      body: { name: "writer", level: "project", duration: -1, permissions },
+    });
+    const writer = basic(robot.name, robot.secret);
+    const put = (authorization: string, tag: string) =>
+      api.call(`PUT ${path}`, {
+        authorization,
+        headers: { "If-Match": tag },
+        body: hook("second"),
+      });
+    equal((await api.call(`GET ${path}`, { authorization: writer })).status, 403);
+    const stranger = await put((await api.addUser("bob")).authorization, unknownETag);
+    deepEqual([stranger.status, stranger.headers.get("etag")], [403, null]);
+    const refused = await put(writer, unknownETag);
+    const tag = await tagAt(api, path);
+    deepEqual([refused.status, refused.headers.get("etag")], [412, tag]);
+    deepEqual([(await put(writer, tag)).status, (await put(writer, tag)).status], [200, 412]);
+  },
+);
+
+check("a rule whose pattern is compared with the existing tags takes a condition", async (api) => {
+  await pushImage(api.store, repository("team/app"), testImage("app"), ["rel-.1"]);
+  const rules = `${apiBase}/projects/team/immutabletagrules`;
+  const selector = (decoration: string, pattern: string) => [
+    { kind: "doublestar", decoration, pattern },
+  ];
+  const body = {
+    tag_selectors: selector("matches", "rel-.*"),
+    scope_selectors: { repository: selector("repoMatches", "**") },
+  };
+  const path = (await api.call(`POST ${rules}`, { body })).headers.get("location");
+  const headers = { "If-Match": await tagAt(api, rules) };
+  equal((await api.call(`DELETE ${path}`, { headers })).status, 200);
 });

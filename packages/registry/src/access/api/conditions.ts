@@ -4,11 +4,11 @@
 import { createHash } from "node:crypto";
 import { assert } from "@sampan/env";
 import { isObject } from "@sampan/env/parse";
-import type { Outcome, Reader, Store, Transaction } from "@sampan/kv/txn";
+import type { Outcome, Reader, Snapshot, Store, Transaction } from "@sampan/kv/txn";
 import { contentOf, findProjectById, withSnapshot } from "../../base/index.ts";
 import { viaRoute } from "./audit-state.ts";
 import { failed, withCode } from "./failure.ts";
-import type { AnyReply, Route, RouteCall } from "./route.ts";
+import type { AnyReply, ApiReply, Context, Route, RouteCall } from "./route.ts";
 import { isSearch } from "./router.ts";
 
 const tagChars = 32;
@@ -76,28 +76,75 @@ function tagOf({ etag }: Route, shown: unknown): string {
   return createHash("sha256").update(JSON.stringify(content)).digest("hex").slice(0, tagChars);
 }
 
-class RecordChangedError extends Error {}
+class RecordChangedError extends Error {
+  readonly tag: string;
 
-async function handleIfMatch(call: RouteCall, record: Route): Promise<AnyReply> {
+  constructor(tag: string) {
+    super("the record has changed");
+    this.tag = tag;
+  }
+}
+
+const recordChanged = (message: string, headers?: Record<string, string>): ApiReply =>
+  withCode("record-changed", failed("precondition", message, headers));
+
+function handleIfMatch(call: RouteCall, record: Route): Promise<AnyReply> {
   const { context, request, route } = call;
   const header = request.headers["if-match"]?.trim() ?? "";
   // The handler itself refuses a record that does not exist.
   if (header === "*") return route.handle(context, request);
-  const tags: readonly string[] = header.match(tagPattern) ?? [];
-  const readTag = async (reader: Reader) => tagOf(record, await readRecord(reader, call, record));
-  const isEdit = route.method === "PUT" || route.method === "PATCH";
-  const { store, hasChecked } = conditionalStore(context.store, { tags, readTag, isEdit });
+  const message = "the record has changed since it was read; read it again, then repeat the change";
+  return handleIf(context, (checked) => route.handle(checked, request), {
+    tags: header.match(tagPattern) ?? [],
+    readTag: async (reader) => tagOf(record, await readRecord(reader, call, record)),
+    isEdit: route.method === "PUT" || route.method === "PATCH",
+    // A caller that may change the record but not read it has no other way to its ETag.
+    refusal: (tag) => recordChanged(message, { ETag: `"${tag}"` }),
+  });
+}
+
+interface ExpectedCount {
+  /** The number that the client has shown. Without it, the deletion is unconditional. */
+  readonly expected: number | undefined;
+  /** What is counted, such as "artifacts". */
+  readonly what: string;
+  readonly count: (reader: Snapshot) => Promise<number>;
+}
+
+/** Runs a deletion whose first write is refused unless it finds the expected number of objects. */
+export function deleteIfCount<Reply extends AnyReply>(
+  context: Context,
+  { expected, what, count }: ExpectedCount,
+  remove: (context: Context) => Promise<Reply>,
+): Promise<Reply | ApiReply> {
+  if (expected === undefined) return remove(context);
+  return handleIf(context, remove, {
+    tags: [String(expected)],
+    readTag: async (reader) => String(await count(reader as Snapshot)),
+    isEdit: false,
+    refusal: (found) =>
+      recordChanged(`the number of ${what} is ${found}, not ${expected}, so nothing was deleted`),
+  });
+}
+
+async function handleIf<Reply extends AnyReply>(
+  context: Context,
+  handle: (context: Context) => Promise<Reply>,
+  condition: Condition,
+): Promise<Reply | ApiReply> {
+  const { tags, readTag, refusal } = condition;
+  const { store, hasChecked } = conditionalStore(context.store, condition);
   const auth = { ...context.auth, ...context.auth.withStore?.(store) };
   try {
-    const reply = await route.handle({ ...context, store, auth }, request);
+    const reply = await handle({ ...context, store, auth });
     // A handler that finds nothing to do may run no transaction.
     if (reply.status >= 300 || hasChecked()) return reply;
-    if (tags.includes(await withSnapshot(context.store, readTag))) return reply;
+    const tag = await withSnapshot(context.store, readTag);
+    return tags.includes(tag) ? reply : refusal(tag);
   } catch (error) {
     if (!(error instanceof RecordChangedError)) throw error;
+    return refusal(error.tag);
   }
-  const message = "the record has changed since it was read; read it again, then repeat the change";
-  return withCode("record-changed", failed("precondition", message));
 }
 
 /** Returns what the GET route would show at the reader's timestamp, or null if there is no record. */
@@ -113,7 +160,10 @@ async function readRecord(reader: Reader, call: RouteCall, record: Route): Promi
 
 interface Condition {
   readonly tags: readonly string[];
+  /** The reader is a snapshot, except that an edit also reads its own transaction. */
   readonly readTag: (reader: Reader) => Promise<string>;
+  /** Returns the response if the record has this other tag. */
+  readonly refusal: (tag: string) => ApiReply;
   /** An edit may first commit something else, such as the key that seals its secret. */
   readonly isEdit: boolean;
 }
@@ -134,9 +184,12 @@ function conditionalStore(
     const checked = async (transaction: Transaction): Promise<T> => {
       // The body comes first, because a pessimistic lock must precede any read.
       const value = await body(transaction);
+      // The handler's own refusal comes first, so a caller without permission learns no ETag.
+      isTheChange = false;
+      if (isObject(value) && value["ok"] === false) return value;
       const snapshot = await inner.snapshot(transaction.startTs);
       const before = await readTag(snapshot).finally(() => snapshot.release());
-      if (!tags.includes(before)) throw new RecordChangedError();
+      if (!tags.includes(before)) throw new RecordChangedError(before);
       isTheChange = !isEdit || (await readTag(transaction)) !== before;
       return value;
     };

@@ -1,6 +1,9 @@
 // The content of a record that users edit, without the status that the API shows beside it. The registry
 // derives ETags from it, and its clients compare it to find out what another user has changed.
 
+/** No record has it. A change that sends it in If-Match is refused with the record's ETag. */
+export const unknownETag = '"unknown"';
+
 /** These change without an edit, or depend on the caller. */
 const statusFields: ReadonlySet<string> = new Set([
   "backlog",

@@ -43,6 +43,9 @@ export const trashFilterSchema = {
 } as const;
 export type ApiTrashFilter = XStatic<typeof trashFilterSchema>;
 
+/** A list with `purge=true` has it. A purge that sends its value as `mark` spares all later entries. */
+export const trashMarkHeader = "x-trash-mark";
+
 /** The lists in a response end at this length; the counts beside them are complete. */
 export const trashItemsMax = 100;
 

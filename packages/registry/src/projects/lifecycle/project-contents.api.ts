@@ -10,6 +10,7 @@ import {
   allowedRepositories,
   type Context,
   commitFailed,
+  deleteIfCount,
   failed,
   projectIn,
   reachedIn,
@@ -27,7 +28,7 @@ import {
   purgeEntries,
   readImmutableTags,
 } from "../../content/index.ts";
-import { hasRepositories } from "./project.api.ts";
+import { apiProjects, hasRepositories } from "./project.api.ts";
 import { deleteProject } from "./project-removal.store.ts";
 
 export const recursiveQuery = {
@@ -36,7 +37,11 @@ export const recursiveQuery = {
 } as const;
 export const deletionQuery = {
   type: "object",
-  properties: { ...permanentQuery.properties, ...recursiveQuery.properties },
+  properties: {
+    ...permanentQuery.properties,
+    ...recursiveQuery.properties,
+    repo_count: { type: "integer", minimum: 0 },
+  },
 } as const;
 export type DeletionRequest = ApiRequest<unknown, XStatic<typeof deletionQuery>>;
 
@@ -65,10 +70,17 @@ export async function findObstacle(reader: Snapshot, request: ApiRequest) {
   return null;
 }
 
-export async function removeProject(
+export function removeProject(
   context: Context,
   request: DeletionRequest,
 ): Promise<ApiReply<ApiPurged>> {
+  const count = async (reader: Snapshot) =>
+    (await apiProjects(reader, [projectIn(request)], request.identity))[0]?.repo_count ?? 0;
+  const shown = { expected: request.query.repo_count, what: "repositories", count };
+  return deleteIfCount(context, shown, (checked) => remove(checked, request));
+}
+
+async function remove(context: Context, request: DeletionRequest): Promise<ApiReply<ApiPurged>> {
   const { env, store } = context;
   const project = projectIn(request);
   const { id, name } = project;

@@ -179,6 +179,20 @@ test("a restored registry only adds at its replica, and catches up once it is co
   assert.deepEqual(await read(), [moved.digest, null, added.digest]);
 });
 
+const changedText = "the replication policy or its registry's URL was changed; run it again";
+
+async function startConfirmed(site: Site, policyId: number): Promise<number> {
+  const base = `${site.url}/api/v2.0/replication`;
+  const shown = await fetch(`${base}/policies/${policyId}`);
+  const started = await fetch(`${base}/executions`, {
+    method: "POST",
+    headers: { "Content-Type": "application/json", "If-Match": shown.headers.get("etag") ?? "" },
+    body: JSON.stringify({ policy_id: policyId }),
+  });
+  assert.equal(started.status, 201, await started.text());
+  return Number(started.headers.get("location")?.split("/").at(-1));
+}
+
 test("a confirmed run fails if its policy selects something else while it waits", async (t) => {
   const [site, replica] = await Promise.all([openSite(t), openPeer(t)]);
   const image = await site.push("library/app:v1", "one");
@@ -186,32 +200,46 @@ test("a confirmed run fails if its policy selects something else while it waits"
     trigger: { type: "manual" },
     destNamespace: "library",
   });
-  const base = `${site.url}/api/v2.0/replication`;
-  async function startConfirmed(): Promise<number> {
-    const shown = await fetch(`${base}/policies/${policy.id}`);
-    const started = await fetch(`${base}/executions`, {
-      method: "POST",
-      headers: { "Content-Type": "application/json", "If-Match": shown.headers.get("etag") ?? "" },
-      body: JSON.stringify({ policy_id: policy.id }),
-    });
-    assert.equal(started.status, 201, await started.text());
-    return Number(started.headers.get("location")?.split("/").at(-1));
-  }
   const edit = async (fields: object) =>
     assert.ok((await site.replication.updatePolicy(policy.id, { ...policy, ...fields }, by())).ok);
 
   await setHold(site.store, "loss", by().nowMs);
-  const [outdated, unconfirmed] = [await startConfirmed(), await startPolicy(site, policy.id)];
+  const [outdated, unconfirmed] = [
+    await startConfirmed(site, policy.id),
+    await startPolicy(site, policy.id),
+  ];
   await edit({ destNamespace: "library/other" });
   const { status, statusText, total } = await ended(site, outdated);
-  assert.deepEqual(
-    [status, statusText, total],
-    ["Failed", "the replication policy was changed; run it again", 0],
-  );
+  assert.deepEqual([status, statusText, total], ["Failed", changedText, 0]);
 
-  const current = await startConfirmed();
+  const current = await startConfirmed(site, policy.id);
   await edit({ destNamespace: "library/other", description: "slower", speed: 10_000 });
   await setHold(site.store, "loss", null);
   for (const id of [unconfirmed, current]) assert.equal((await ended(site, id)).status, "Succeed");
   assert.equal(await replica.digestOf("library/other/app", "v1"), image.digest);
 });
+
+for (const obstacle of ["a hold", "an outage"]) {
+  test(`a confirmed run that waits for ${obstacle} does not follow a new URL`, async (t) => {
+    const [site, replica, other] = await Promise.all([openSite(t), openPeer(t), openPeer(t)]);
+    const image = await site.push("library/app:v1", "one");
+    const { id, registryId } = await site.link(replica, { trigger: { type: "manual" } });
+    let refusals = 0;
+    replica.faults.intercept = (_request, response) => {
+      refusals += 1;
+      response.writeHead(503).end();
+      return true;
+    };
+    if (obstacle === "a hold") await setHold(site.store, "loss", by().nowMs);
+    const confirmed = await startConfirmed(site, id);
+    if (obstacle === "an outage") await until(() => refusals > 0);
+    await site.api("PUT", `/registries/${registryId}`, { url: other.url });
+    await setHold(site.store, "loss", null);
+    const { status, statusText } = await ended(site, confirmed);
+    assert.deepEqual([status, statusText], ["Failed", changedText]);
+    assert.equal(await other.digestOf("library/app", "v1"), null);
+
+    assert.equal((await ended(site, await startConfirmed(site, id))).status, "Succeed");
+    assert.equal(await other.digestOf("library/app", "v1"), image.digest);
+  });
+}

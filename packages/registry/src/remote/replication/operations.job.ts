@@ -27,7 +27,7 @@ import {
   readLogPieces,
   replicationExecutions,
 } from "./executions/executions.store.ts";
-import { effectDigest } from "./policies/confirmed.ts";
+import { effectDigest, readRemoteUrl } from "./policies/confirmed.ts";
 import { dryRun } from "./policies/dry-run.ts";
 import {
   findPolicy,
@@ -190,7 +190,9 @@ function start(
       const fields = { policyId, trigger, operator: actor, startMs: nowMs };
       const execution = await addExecution(transaction, {
         ...fields,
-        ...(isConfirmed && { confirmed: effectDigest(policy) }),
+        ...(isConfirmed && {
+          confirmed: effectDigest(policy, await readRemoteUrl(transaction, policy)),
+        }),
       });
       signalWork(transaction, policyId);
       if (trigger === "manual") {

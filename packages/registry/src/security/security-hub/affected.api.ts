@@ -4,6 +4,7 @@ import type { XStatic } from "typebox/schema";
 import { type ApiRequest, type Context, type ListReply, read, route } from "../../access/index.ts";
 import { type ApiVulnerabilityItem, arrayOf, vulnerabilityItemSchema } from "../../base/index.ts";
 import type { ManifestOf } from "../../content/index.ts";
+import type { CurrentImage } from "./excerpt-cache.ts";
 import { findingFilter } from "./excerpts.ts";
 import {
   nextPageHeaders,
@@ -57,16 +58,18 @@ async function affected(
     const { clock } = context.env;
     const deadlineMs = clock.monotonic() + searchMsMax;
     const matches: Match[] = [];
+    const findingsIn = async (image: CurrentImage) =>
+      image.scan.result.summary.total === 0 ? [] : select(await findingsOf(source, image)).flat();
+    const search = {
+      source,
+      projects: covered.value.map((it) => it.project),
+      isAffected: async (image: CurrentImage) => (await findingsIn(image)).length > 0,
+    };
     const respond = async (last: ManifestOf | null): Promise<ListReply<ApiVulnerabilityItem>> => ({
       status: 200,
       headers: nextPageHeaders(url, last),
       body: await read(context, async (reader) => {
-        const found = await withUnscannedCopies(
-          reader,
-          source,
-          covered.value.map((it) => it.project),
-          matches,
-        );
+        const found = await withUnscannedCopies(reader, search, matches);
         const items = await apiItems(reader, identity, found, { withTags: true });
         return items.map((item, at) => {
           const scanned_in = found[at]?.scannedIn;
@@ -78,9 +81,7 @@ async function affected(
       for await (const image of scannedImages(source, project.name, after)) {
         signal.throwIfAborted();
         if (!project.repositories.has(image.repository)) continue;
-        const findings =
-          image.scan.result.summary.total === 0 ? [] : await findingsOf(source, image);
-        for (const finding of select(findings).flat())
+        for (const finding of await findingsIn(image))
           matches.push({ image, projectId: project.id, finding });
         const isFull = matches.length >= query.page_size;
         if (isFull || clock.monotonic() >= deadlineMs) return respond(image);

@@ -14,7 +14,7 @@ import {
 import type { ApiRunningImage, ApiVulnerabilityItem } from "../../base/schema/index.ts";
 import { tieCopy } from "../../content/manifests/lazy-copies.ts";
 import { runOn } from "../../content/running/testing/nodes.ts";
-import { finding, pushScanned } from "./testing/scanned.ts";
+import { finding, pushScanned, storeReport } from "./testing/scanned.ts";
 
 const v2 = "GET /api/v2.0";
 const web = `${v2}/projects/library/repositories/web/artifacts`;
@@ -145,6 +145,34 @@ check("a search lists an unscanned copy once, to those who may read it", async (
   deepEqual(await found(""), [...inLibrary, "team/copy:prod library/web"]);
   deepEqual(await found("&project=library"), inLibrary);
   deepEqual(await found("", await api.addUser("olga")), inLibrary);
+});
+
+check("an unscanned copy is listed once if any scanner has found the flaw", async (api) => {
+  const { store, call } = api;
+  const image = testImage("shared");
+  for (const [name, findings] of [
+    ["library/a", []],
+    ["library/b", [flaw]],
+    ["library/c", [flaw]],
+    ["library/copy", null],
+  ] as const) {
+    await pushImage(store, repository(name), image, ["v1"]);
+    const pushed = { repository: repository(name), digest: image.digest };
+    if (findings !== null) await storeReport(store, pushed, findings);
+  }
+  for (const size of [1, 10]) {
+    const found: string[] = [];
+    let next: string | undefined =
+      `/api/v2.0/security/affected?cve_id=${flaw.id}&page_size=${size}`;
+    while (next !== undefined) {
+      const { json, headers }: Answer = await call(`GET ${next}`);
+      found.push(
+        ...json.map((it: ApiVulnerabilityItem) => `${it.repository_name} ${it.scanned_in}`),
+      );
+      next = /<(.*)>/.exec(headers.get("link") ?? "")?.[1];
+    }
+    deepEqual(found, ["library/b undefined", "library/copy library/b", "library/c undefined"]);
+  }
 });
 
 check("an eStargz copy that runs stands for its original", async (api) => {

@@ -6,16 +6,24 @@ import type { RepositoryName } from "@sampan/oci/model";
 import type { ReachableProject } from "../../access/index.ts";
 import { projectOf } from "../../base/index.ts";
 import { findHolders, manifestKey } from "../../content/index.ts";
-import type { ScanSource } from "./scanned-images.ts";
+import type { CurrentImage } from "./excerpt-cache.ts";
+import { type ScanSource, withFeed } from "./scanned-images.ts";
 import type { Match } from "./search.ts";
 
 export type CopyMatch = Match & { readonly scannedIn?: RepositoryName };
 
-/** `projects` are all that the search covers. A copy follows the first scanned image of its digest. */
+interface CopySearch {
+  readonly source: ScanSource;
+  /** All that the search covers, on any of its pages. */
+  readonly projects: readonly ReachableProject[];
+  /** Returns true if the search finds something in the image. */
+  isAffected(image: CurrentImage): Promise<boolean>;
+}
+
+/** Scanners can disagree, so a copy follows the first image of its digest that is affected. */
 export async function withUnscannedCopies(
   reader: Reader,
-  { reports }: ScanSource,
-  projects: readonly ReachableProject[],
+  { source, projects, isAffected }: CopySearch,
   matches: readonly Match[],
 ): Promise<CopyMatch[]> {
   const byName = new Map<string | null, ReachableProject>(projects.map((it) => [it.name, it]));
@@ -26,11 +34,17 @@ export async function withUnscannedCopies(
       const isCovered = each.digest === digest && project?.repositories.has(each.repository);
       return isCovered && project ? [{ ...each, projectId: project.id }] : [];
     });
-    const scanned = covered.length > 1 ? await reports.among(reader, covered) : covered;
-    const keys = scanned.map(manifestKey).sort();
-    return [keys[0], covered.filter((each) => !keys.includes(manifestKey(each)))] as const;
+    if (covered.length < 2) return [];
+    const images = await withFeed(reader, source.reports.among(reader, covered));
+    const scanned = new Map(images.map((image) => [manifestKey(image), image]));
+    const unscanned = covered.filter((each) => !scanned.has(manifestKey(each)));
+    if (unscanned.length === 0) return [];
+    for (const [key, image] of [...scanned].sort(([a], [b]) => (a < b ? -1 : 1))) {
+      if (await isAffected(image)) return [[key, unscanned] as const];
+    }
+    return [];
   });
-  const byFirst = new Map(await Promise.all(copies));
+  const byFirst = new Map((await Promise.all(copies)).flat());
   return matches.flatMap((match) => [
     match,
     ...(byFirst.get(manifestKey(match.image)) ?? []).map(({ repository, projectId }) => ({

@@ -8,6 +8,7 @@ import {
   actorOf,
   type Context,
   commitFailed,
+  deleteIfCount,
   failed,
   type Identity,
   isAdmin,
@@ -39,6 +40,7 @@ import {
   repositorySchema,
   repositoryUpdateSchema,
 } from "../../../base/index.ts";
+import { countPushes } from "../../manifests/push-times.ts";
 import { startRepositoryDeletion } from "../../repositories/repository-deletions.job.ts";
 import { pathOf } from "../../trash/entries/keys.store.ts";
 import {
@@ -69,6 +71,11 @@ const listQuery = {
   type: "object",
   required: ["page", "page_size"],
   properties: pageQuery,
+} as const;
+
+const deletionQuery = {
+  type: "object",
+  properties: { ...permanentQuery.properties, artifact_count: { type: "integer", minimum: 0 } },
 } as const;
 
 const state: ReadState = async (reader, { request }) => {
@@ -144,8 +151,14 @@ export const repositoryRoutes = [
     path: repositoryPath,
     access: { project: "repository:delete" },
     audit,
-    schema: { params: repositoryParams, query: permanentQuery, reply: purgedSchema },
-    handle: remove,
+    schema: { params: repositoryParams, query: deletionQuery, reply: purgedSchema },
+    handle(context, request) {
+      const name = repositoryIn(projectIn(request), request.params.repository);
+      const count = async (reader: Snapshot) =>
+        name === null ? 0 : (await countPushes(reader, name)).count;
+      const shown = { expected: request.query.artifact_count, what: "artifacts", count };
+      return deleteIfCount(context, shown, (checked) => remove(checked, request));
+    },
   }),
 ];
 

@@ -21,6 +21,7 @@ import {
   read,
   reply,
   route,
+  withCode,
 } from "../../../access/index.ts";
 import {
   Ages,
@@ -37,11 +38,13 @@ import {
   trashEntrySchema,
   trashFilterSchema,
   trashItemsMax,
+  trashMarkHeader,
 } from "../../../base/index.ts";
 import { findLabels } from "../../labels/labels.store.ts";
 import { manifestLinks } from "../../manifests/manifest-records.ts";
 import { inUseReply, runningInTrash } from "../../running/in-use.api.ts";
 import { keptMsOf, periodStartMs, readMinAgeMs, readTrashPeriod } from "../period/period.store.ts";
+import { formatMark, isOutdated, markPattern, parseMark, readMark } from "./marks.store.ts";
 import { purgeAccess, purgeReply } from "./permanent.api.ts";
 import { entriesToPurge } from "./purge.store.ts";
 import {
@@ -71,9 +74,13 @@ const listQuery = {
 } as const;
 /** A purge takes only the filters that match exactly. */
 const { search: _, ...exactFilters } = filters;
-const purgeQuery = {
+const selectionQuery = {
   type: "object",
   properties: { ...exactFilters, all: { type: "boolean" } },
+} as const;
+const purgeQuery = {
+  type: "object",
+  properties: { ...selectionQuery.properties, mark: { type: "string", pattern: markPattern } },
 } as const;
 
 /** Those who can restore an entry can see it. A public project's bin is not public. */
@@ -109,7 +116,7 @@ export const entryRoutes = [
     method: "GET",
     path: `${trashPath}/in-use`,
     access: readAccess,
-    schema: { params: projectParams, query: purgeQuery, reply: inUseSchema },
+    schema: { params: projectParams, query: selectionQuery, reply: inUseSchema },
     async handle(context, request) {
       const project = reachedIn(request);
       const filter = await read(context, (reader) => filterOf(reader, project, request.query));
@@ -149,9 +156,19 @@ export const entryRoutes = [
       if (!isFiltered(query) && query.all !== true) {
         return failed("bad-request", "give a filter, or all=true to empty the recycle bin");
       }
-      const filter = await read(context, (reader) => filterOf(reader, reachedIn(request), query));
+      // The router drops an empty parameter, and this one must not fall away.
+      if (query.mark === undefined && /[?&]mark\b/.test(request.url))
+        return failed("bad-request", `mark is empty; give the header ${trashMarkHeader} of a list`);
+      const project = reachedIn(request);
+      const filter = await read(context, (reader) => filterOf(reader, project, query));
       if (!filter.ok) return filter.error;
-      if (filter.value !== null) return purgeReply(context, request, filter.value);
+      const mark = query.mark === undefined ? null : parseMark(query.mark);
+      if (mark !== null && (await read(context, (at) => isOutdated(at, project.id, mark)))) {
+        const message = "the recycle bin has changed since it was read, so nothing was purged";
+        return withCode("record-changed", failed("precondition", message));
+      }
+      if (filter.value !== null)
+        return purgeReply(context, request, { ...filter.value, untilTs: mark?.untilTs });
       return reply(200, { entries: 0, held: [], held_count: 0, complete: true });
     },
   }),
@@ -173,13 +190,16 @@ function list(
     const filter = await filterOf(reader, project, query);
     if (!filter.ok) return filter.error;
     if (filter.value === null) return pagedReply(url, query, { total: 0, body: [] });
-    const { entries, total } = query.purge
-      ? await pageIn(entriesToPurge(context.store, filter.value, { project: project.name }), query)
-      : await readPage(reader, filter.value, query);
-    return pagedReply(url, query, {
-      total,
-      body: await apiEntries(context, reader, project, entries),
-    });
+    const mark = query.purge ? await readMark(reader, project.id) : null;
+    const marked = { ...filter.value, untilTs: mark?.untilTs };
+    const { entries, total } =
+      query.purge && isFiltered(query)
+        ? await pageIn(entriesToPurge(context.store, marked, { project: project.name }), query)
+        : await readPage(reader, filter.value, query);
+    const body = await apiEntries(context, reader, project, entries);
+    const answer = pagedReply<ApiTrashEntry>(url, query, { total, body });
+    if (mark === null) return answer;
+    return { ...answer, headers: { ...answer.headers, [trashMarkHeader]: formatMark(mark) } };
   });
 }
 

@@ -36,7 +36,7 @@ import {
   type TrashMember,
 } from "./records.store.ts";
 import { removeEntry, removeUnlistedEntries } from "./removal.store.ts";
-import { type EntryFilter, findNewestEntry, listEntries } from "./search.store.ts";
+import { type EntryFilter, findNewestEntry, isLater, listEntries } from "./search.store.ts";
 
 export interface Purge {
   readonly project: ProjectName;
@@ -69,7 +69,7 @@ export async function* entriesToPurge(
   filter: EntryFilter,
   { project, manifests = [] }: Pick<Purge, "project" | "manifests">,
 ): AsyncGenerator<TrashEntry> {
-  const { projectId } = filter;
+  const { projectId, untilTs } = filter;
   const isWhole = selectsWholeRepositories(filter);
   for await (const match of pagedEntries(store, { ...filter, ...anyRole })) {
     // The others of the repository match too, so there is no need to search for them.
@@ -88,8 +88,9 @@ export async function* entriesToPurge(
       });
     }
     // The match comes last, so that a purge that is repeated after a failure finds the rest.
-    for (const child of children) yield* pagedEntries(store, { projectId, path, digest: child });
-    for await (const other of pagedEntries(store, { projectId, path, digest, ...anyRole })) {
+    const beside = { projectId, path, untilTs };
+    for (const child of children) yield* pagedEntries(store, { ...beside, digest: child });
+    for await (const other of pagedEntries(store, { ...beside, digest, ...anyRole })) {
       if (other.id !== match.id) yield other;
     }
     yield match;
@@ -136,11 +137,16 @@ export async function purgeEntries(
     const noted = await noteDependants(store, entry, dependants, by);
     if (!noted.ok) return noted;
   }
-  const isPurged = (entry: TrashEntry) => entry.projectId === projectId && blobs.has(entry.digest);
+  const isPurged = (entry: TrashEntry) =>
+    entry.projectId === projectId && blobs.has(entry.digest) && !isLater(entry, filter);
   while (await removeUnlistedEntries(store, purge.nowMs, isPurged));
+  // A purge that has spared no later entry counts as one without a mark.
+  const { untilTs, ...unmarked } = filter;
+  const spared =
+    untilTs !== undefined && (await withSnapshot(store, (at) => findNewestEntry(at, unmarked)));
   const revoked = await revokeLeases(
     store,
-    (lease) => isLeasePurged(lease, filter, blobs),
+    (lease) => isLeasePurged(lease, spared ? filter : unmarked, blobs),
     purge.nowMs,
   );
   if (!revoked.ok) return revoked;
@@ -168,7 +174,7 @@ function isLeasePurged(
 }
 
 function selectsWholeRepositories(filter: EntryFilter): boolean {
-  const { projectId, repositories, path, orChild, orAccessory, ...narrowing } = filter;
+  const { projectId, repositories, path, orChild, orAccessory, untilTs, ...narrowing } = filter;
   return Object.values(narrowing).every((value) => value === undefined);
 }
 

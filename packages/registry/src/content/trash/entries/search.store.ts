@@ -1,6 +1,6 @@
 // Finds the listed entries of the recycle bin.
 
-import type { Key, Range, Reader } from "@sampan/kv/txn";
+import type { Key, Range, Reader, Timestamp } from "@sampan/kv/txn";
 import type { Digest, Tag } from "@sampan/oci/model";
 import {
   type CauseType,
@@ -12,7 +12,7 @@ import {
   scanPages,
   text,
 } from "../../../base/index.ts";
-import { type EntryOf, idIn, startingWith } from "./keys.store.ts";
+import { type EntryOf, idIn, startingWith, startTsIn } from "./keys.store.ts";
 import {
   entriesByAge,
   entriesByExecution,
@@ -41,6 +41,8 @@ export interface EntryFilter {
   readonly cause?: CauseType | undefined;
   readonly isRemote?: boolean | undefined;
   readonly executionId?: number | undefined;
+  /** Leaves out the entries of transactions that started later (marks.store.ts). */
+  readonly untilTs?: Timestamp | undefined;
 }
 
 export interface EntryOrder {
@@ -136,7 +138,12 @@ function indexFor({ projectId, path, tag, digest, executionId }: EntryFilter): R
     : entriesByPath.range({ projectId, path });
 }
 
+export function isLater({ id }: EntryOf, { untilTs }: EntryFilter): boolean {
+  return untilTs !== undefined && startTsIn(id) > untilTs;
+}
+
 async function matches(reader: Reader, entry: TrashEntry, filter: EntryFilter): Promise<boolean> {
+  if (isLater(entry, filter)) return false;
   const { path = entry.path, digest = entry.digest, cause = entry.cause.type, tag } = filter;
   const { executionId = entry.cause.executionId } = filter;
   if (path !== entry.path || cause !== entry.cause.type) return false;

@@ -69,6 +69,7 @@ export class Sides {
   readonly hold: HoldReason | null;
   readonly #env: Env;
   readonly #deps: ReplicationDeps;
+  readonly #urlWatchers = new Set<(url: string) => void>();
 
   static async open(env: Env, deps: ReplicationDeps, policy: Policy): Promise<Sides> {
     const [stopped, hold] = await withSnapshot(deps.store, (reader) =>
@@ -96,10 +97,17 @@ export class Sides {
     const remote = await this.#deps.connect(this.policy.registryId);
     if (!remote.ok) return err({ code: "unauthorized", message: remote.error.message });
     try {
+      for (const watcher of this.#urlWatchers) watcher(remote.value.registry.url);
       return await use(remote.value);
     } finally {
       remote.value.close();
     }
+  }
+
+  /** While `work` runs, tells `watcher` the URL of each connection before that is used. */
+  async watchingUrl(watcher: (url: string) => void, work: () => Promise<void>): Promise<void> {
+    this.#urlWatchers.add(watcher);
+    await work().finally(() => this.#urlWatchers.delete(watcher));
   }
 
   source(remote: RegistryConnection, name: RepositoryName): RemoteRepository {

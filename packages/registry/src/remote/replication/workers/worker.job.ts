@@ -23,7 +23,7 @@ import { listExecutions } from "../executions/executions.store.ts";
 import { abandon, runFull } from "../executions/full-run.ts";
 import { clearQueue, sweepExecutions } from "../executions/history.ts";
 import type { PolicyContext } from "../executions/tasks.ts";
-import { effectDigest } from "../policies/confirmed.ts";
+import { effectDigest, readRemoteUrl } from "../policies/confirmed.ts";
 import { findPolicy } from "../policies/policies.store.ts";
 import { followsEvents, replicatesDeletions } from "../policies/policy.core.ts";
 import { hasUnreadEvents } from "../policies/status.job.ts";
@@ -156,7 +156,9 @@ export class PolicyWorker {
     const open = await listExecutions(reader, this.#id, { index: "open" });
     const isPaused = await isQueuePaused(reader);
     const isFullHeld = this.#isHeld("sends-by-rule");
-    for (const execution of open.reverse()) this.#attend(execution, isPaused || isFullHeld);
+    const hasConfirmed = open.some(({ confirmed }) => confirmed !== undefined);
+    const url = hasConfirmed ? await readRemoteUrl(reader, sides.policy) : "";
+    for (const execution of open.reverse()) this.#attend(execution, url, isPaused || isFullHeld);
     // Resuming the queue does not signal any work, so the worker has to keep looking.
     if (isPaused && open.length > 0) this.#seenStamp = null;
     if (!followsEvents(sides.policy) || sides.refusal !== null) {
@@ -194,7 +196,9 @@ export class PolicyWorker {
     return [...this.#runs].some((run) => run.kind === kind);
   }
 
-  #attend({ id, trigger, isStopping, confirmed }: ReplicationExecution, isPaused: boolean): void {
+  /** `url` is the remote registry's. Only a confirmed execution needs it. */
+  #attend(execution: ReplicationExecution, url: string, isPaused: boolean): void {
+    const { id, trigger, isStopping, confirmed } = execution;
     const context = this.#context;
     const runs = [...this.#runs];
     const run = runs.find(({ executionId }) => executionId === id);
@@ -211,12 +215,16 @@ export class PolicyWorker {
     if (isStopping || trigger === "event_based" || !context.sides.policy.enabled) {
       const text = isStopping ? "stopped" : this.#interruption();
       this.#start("cleanup", id, () => abandon(context, id, { status: "Stopped", text }));
-    } else if (confirmed !== undefined && confirmed !== effectDigest(context.sides.policy)) {
-      const text = "the replication policy was changed; run it again";
+    } else if (confirmed !== undefined && confirmed !== effectDigest(context.sides.policy, url)) {
+      const text = "the replication policy or its registry's URL was changed; run it again";
       this.#start("cleanup", id, () => abandon(context, id, { status: "Failed", text }));
     } else if (!isPaused && runs.filter(({ kind }) => kind === "full").length < fullRunsMax) {
       this.#start("full", id, async ({ abort }) => {
-        await runFull(context, id, abort.signal);
+        // The turn after the interruption fails the execution.
+        const checkUrl = (current: string): void => {
+          if (confirmed !== undefined && current !== url) abort.abort(new Error("the URL changed"));
+        };
+        await context.sides.watchingUrl(checkUrl, () => runFull(context, id, abort.signal));
         // It has probably replicated the failing changes, which a new attempt confirms.
         await this.#requeueFailing();
       });
