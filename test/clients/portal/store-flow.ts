@@ -206,6 +206,7 @@ async function checkOutage({ page, allowStatus }: Tab, { stores }: StoreCluster)
   await Promise.all(stores.slice(1).map(({ daemon }) => daemon.kill()));
   await page.getByText("The store is not responding").first().waitFor();
   await table.waitFor({ state: "detached" });
+  await page.getByText("The store is not responding").nth(1).waitFor({ state: "detached" });
   await page.reload();
   await page.getByText(/Its metadata store may be down|Could not load this/).waitFor();
   // The requests of this page would never end.

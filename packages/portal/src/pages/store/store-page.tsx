@@ -31,10 +31,14 @@ export function StorePage(): ReactNode {
           </>
         )}
       </Viewed>
-      {isCluster && <Sites />}
-      {/* Its rows would keep their last states while the status cannot be read. */}
-      {isCluster && status.error === undefined && <Stores />}
-      {isCluster && <Moves />}
+      {/* While the status cannot be read, these would repeat its error or keep their last states. */}
+      {isCluster && status.error === undefined && (
+        <>
+          <Sites />
+          <Stores />
+          <Moves />
+        </>
+      )}
       <HistoryCharts part="store" />
       {cluster && <Members members={cluster.members} />}
     </Stack>
