@@ -21,7 +21,6 @@ import {
   read,
   reply,
   route,
-  withCode,
 } from "../../../access/index.ts";
 import {
   Ages,
@@ -44,7 +43,7 @@ import { findLabels } from "../../labels/labels.store.ts";
 import { manifestLinks } from "../../manifests/manifest-records.ts";
 import { inUseReply, runningInTrash } from "../../running/in-use.api.ts";
 import { keptMsOf, periodStartMs, readMinAgeMs, readTrashPeriod } from "../period/period.store.ts";
-import { formatMark, isOutdated, markPattern, parseMark, readMark } from "./marks.store.ts";
+import { formatMark, markPattern, parseMark, readMark } from "./marks.store.ts";
 import { purgeAccess, purgeReply } from "./permanent.api.ts";
 import { entriesToPurge } from "./purge.store.ts";
 import {
@@ -162,13 +161,8 @@ export const entryRoutes = [
       const project = reachedIn(request);
       const filter = await read(context, (reader) => filterOf(reader, project, query));
       if (!filter.ok) return filter.error;
-      const mark = query.mark === undefined ? null : parseMark(query.mark);
-      if (mark !== null && (await read(context, (at) => isOutdated(at, project.id, mark)))) {
-        const message = "the recycle bin has changed since it was read, so nothing was purged";
-        return withCode("record-changed", failed("precondition", message));
-      }
-      if (filter.value !== null)
-        return purgeReply(context, request, { ...filter.value, untilTs: mark?.untilTs });
+      const mark = query.mark === undefined ? undefined : parseMark(query.mark);
+      if (filter.value !== null) return purgeReply(context, request, filter.value, { mark });
       return reply(200, { entries: 0, held: [], held_count: 0, complete: true });
     },
   }),

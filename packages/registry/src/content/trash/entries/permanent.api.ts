@@ -13,12 +13,14 @@ import {
   failed,
   projectIn,
   reply,
+  withCode,
 } from "../../../access/index.ts";
 import { type ApiPurged, isUnreadable, withSnapshot } from "../../../base/index.ts";
 import { resumeDeletion } from "../../artifacts/deletion/artifact-removal.store.ts";
 import { listPendingDeletions } from "../../artifacts/deletion/pending-deletions.store.ts";
 import { blobLinks } from "../../references.ts";
 import { finishDeletion, finishProjectDeletions } from "../../repositories/repository-removal.ts";
+import { isOutdated, type Mark } from "./marks.store.ts";
 import { checkedBlobsMax, type Purge, purgeEntries } from "./purge.store.ts";
 import { repositoryOf } from "./records.store.ts";
 import type { EntryFilter } from "./search.store.ts";
@@ -46,12 +48,18 @@ export async function denyPermanent(
 
 const pendingMax = 256;
 
-/** Purges the entries. Returns `ifNone`, if it is given, when no entry matches. */
+interface PurgeOptions extends Pick<Purge, "blobs" | "manifests"> {
+  /** The response if no entry matches. */
+  readonly ifNone?: ApiReply;
+  /** Later entries stay. */
+  readonly mark?: Mark | undefined;
+}
+
 export async function purgeReply(
   { env, store }: Context,
   request: ApiRequest,
   filter: Omit<EntryFilter, "projectId">,
-  { ifNone, ...deleted }: Pick<Purge, "blobs" | "manifests"> & { readonly ifNone?: ApiReply } = {},
+  { ifNone, mark, ...deleted }: PurgeOptions = {},
 ): Promise<ApiReply<ApiPurged>> {
   const project = projectIn(request);
   const { id: projectId, name } = project;
@@ -68,6 +76,10 @@ export async function purgeReply(
     });
     if (resumed?.ok === false) return commitFailed(resumed.error);
   }
+  if (mark && (await withSnapshot(store, (at) => isOutdated(at, projectId, mark)))) {
+    const message = "the recycle bin has changed since it was read, so nothing was purged";
+    return withCode("record-changed", failed("precondition", message));
+  }
   const purge = {
     project: name,
     actor: actorOf(request.identity),
@@ -75,7 +87,7 @@ export async function purgeReply(
     isNew: true,
     ...deleted,
   };
-  const purged = await purgeEntries(store, { ...filter, projectId }, purge);
+  const purged = await purgeEntries(store, { ...filter, projectId, untilTs: mark?.untilTs }, purge);
   if (!purged.ok) return commitFailed(purged.error);
   return purged.value.entries === 0 && ifNone !== undefined ? ifNone : reply(200, purged.value);
 }
