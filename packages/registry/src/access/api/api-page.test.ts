@@ -60,8 +60,8 @@ record only if it is still the same. Otherwise nothing happens, and the response
 | the start of a retention, replication or preheat execution | its policy |
 | the deletion of an artifact | the whole list of its tags |
 
-The 412 has the current \`ETag\`. A caller that may change a record but not read it sends \`If-Match: "unknown"\`
-to get it, then checks the record's row in the list.
+The 412 has the current \`ETag\`. A caller that may change a record but not read it sends
+\`If-Match: "unknown"\` to get it, then checks the record's row in the list.
 
 A replication that was started with a condition fails if its policy's source, destination, filters or
 overwriting, or the remote registry's URL, change before it has ended.
@@ -73,7 +73,7 @@ they get \`--yes\`.
 |---|---|---|
 | a repository | \`artifact_count\` | 412 if the count differs; a push during the request may be deleted |
 | a project | \`repo_count\` | 412 if the count differs |
-| a project's \`trash\` | \`mark\` | later entries stay; 412 if a deletion that had begun earlier has added one |
+| a project's \`trash\` | \`mark\` | later entries stay; 412 if an earlier deletion has added one since |
 
 The mark is the header \`X-Trash-Mark\` of the recycle bin's list with \`purge=true\`.
 
