@@ -55,6 +55,8 @@ async function enrol(page: Page) {
 }
 
 async function enterPassword(page: Page, name: string): Promise<void> {
+  // A page that is still loading would send requests without its session.
+  await page.goto("/api/v2.0/ping");
   await page.context().clearCookies();
   await page.goto("/sign-in");
   await page.locator("[name=username]").fill(name);
