@@ -180,7 +180,9 @@ function differences(
   const [before, after] = [then?.value, now?.value];
   if (!isObject(before) || !isObject(after))
     return maskedText(before) === maskedText(after) ? [] : [""];
-  const names = kind.hasSeparateFields ? change.fields : Object.keys({ ...before, ...after });
+  // A kind without `update` writes its whole value.
+  const isPartial = kind.hasSeparateFields && kind.update !== undefined;
+  const names = isPartial ? change.fields : Object.keys({ ...before, ...after });
   return names.filter(
     (name) => maskedText(valueAt(before, [name])) !== maskedText(valueAt(after, [name])),
   );

@@ -67,6 +67,25 @@ test("a write does not undo a change that was made after the plan", async (conte
   await apply({ settings: { token_expiration: 7 } });
   deepEqual(await run(), []);
 
+  // The minimums are written whole, so another one is a conflict.
+  const minimum = await plan(api, { project_minimums: { metadata: { auto_scan: true } } });
+  await apply({ project_minimums: { metadata: { prevent_vul: true } } });
+  match((await minimum()).join(), /changed.*prevent_vul/);
+
+  // The plan's own move of a default is none.
+  for (const names of [
+    ["a", "b"],
+    ["b", "a"],
+  ]) {
+    const preheat_instances = names.map((name, at) => ({
+      name,
+      vendor: "dragonfly",
+      url: `http://127.0.0.1:1/${name}`,
+      default: at === 0,
+    }));
+    await apply({ preheat_instances } as Document);
+  }
+
   const labels = (description: string): Document => ({
     labels: Array.from({ length: 10 }, (_, at) => ({ name: `label-${at}`, description })),
   });

@@ -39,6 +39,8 @@ export const preheatInstance: Kind<PreheatInstance> = {
   builtIn,
   secretBindings: { credential: ["url", "auth"] },
   unique: ["default"],
+  // Saving the new default also changes the old one, whose own change would then be refused.
+  rank: (value) => (value.default ? 1 : 0),
   check(value) {
     const { auth = "", credential } = value;
     if (!auth !== !credential) return "auth and credential need each other";
