@@ -87,6 +87,11 @@ export async function checkRegistry(
     ...flags,
   };
   const send = createClient(await start(data, settings));
+  // A dump in another database is a move, after which webhooks and deletions at replicas wait.
+  if ("store" in flags) {
+    const connected = await send("POST", "system/store/connect", { body: {} });
+    assert.equal(connected.json().ended, "found");
+  }
   const sendToRemote = createClient(remote, "admin:Remote-pass-12345");
   const installation = { expected, send, sendToRemote, requests };
   for (const [name, check] of Object.entries(checks))
