@@ -24,6 +24,7 @@ export {
   IoError,
   unreachable,
 } from "./errors.ts";
+export { ownBytes } from "./memory/own-bytes.ts";
 export { err, ok, type Result } from "./result.ts";
 export { isDueAt, isFuture } from "./time/deadlines.core.ts";
 export {

@@ -1,7 +1,7 @@
 // The agent's short-lived, in-memory cache of read permissions.
 
 import { hash } from "node:crypto";
-import type { Env } from "@sampan/env";
+import { type Env, ownBytes } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Caller } from "../../source/source.ts";
 import type { BlobRequest } from "../../wire/messages.ts";
@@ -42,7 +42,8 @@ export class Permissions {
 
   add(wanted: BlobRequest, permission: Permission, from: "supernode" | "source" | "records"): void {
     const lifeMs = from === "source" ? rememberMs : supernodeRememberMs;
-    this.#remembered.set(callerKey(wanted), permission, lifeMs);
+    const content = permission.content && ownBytes(permission.content);
+    this.#remembered.set(callerKey(wanted), { ...permission, content }, lifeMs);
   }
 
   /** Returns null if the client must be authorized again. */

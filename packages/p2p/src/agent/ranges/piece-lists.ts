@@ -1,7 +1,7 @@
 // Reads ranges of a layer outside its swarm. Their client cannot check the digest, so each piece is checked
 // against a list of hashes: one that this node has, the registry's, or one from a read of the whole layer.
 
-import { type Clock, IoError, ok, type Result } from "@sampan/env";
+import { type Clock, IoError, ok, ownBytes, type Result } from "@sampan/env";
 import { SingleFlight, unlessAborted } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
 import { type ByteRange, pieceIndexAt, pieceRange } from "@sampan/oci/model";
@@ -56,7 +56,7 @@ export class PieceLists {
   }
 
   add(wanted: BlobRequest, hashes: Uint8Array): void {
-    this.#lists.set(keyOf(wanted), hashes);
+    this.#lists.set(keyOf(wanted), ownBytes(hashes));
   }
 
   /** Returns the list that this node or the registry has, or null. */
@@ -81,7 +81,7 @@ export class PieceLists {
         if (hashes === "pending" && this.#mayWait(key, bytes)) continue;
         this.#deadlines.delete(key);
         const list = hashes === "pending" ? null : (hashes ?? null);
-        if (!this.#lists.has(key)) this.#lists.set(key, list ?? "none", rememberMs);
+        if (!this.#lists.has(key)) this.#lists.set(key, list ? ownBytes(list) : "none", rememberMs);
         return ok(list);
       }
     });

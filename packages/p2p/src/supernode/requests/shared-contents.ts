@@ -1,7 +1,7 @@
 // An in-memory LRU cache of manifests and inline blobs, each read once from its registry. Callers
 // must authorize the client first.
 
-import type { Result } from "@sampan/env";
+import { ownBytes, type Result } from "@sampan/env";
 import { SingleFlight } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Refusal } from "../../source/source.ts";
@@ -38,7 +38,7 @@ export class SharedContents {
     const shared = await this.#reads.run(key, read);
     // The shared read may have used another client's revoked credential, so retry with this one.
     const content = shared.ok ? shared : await read();
-    if (content.ok) this.#cache.set(key, content.value);
+    if (content.ok) this.#cache.set(key, ownBytes(content.value));
     return content;
   }
 }

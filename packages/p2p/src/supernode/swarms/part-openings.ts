@@ -1,6 +1,7 @@
 // What a supernode knows about the layers that it reads in parts, beyond the life of their swarms.
 // Everything here is kept for one registry, so that another cannot affect its clients (ADR 0048).
 
+import { ownBytes } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Signer } from "../../identity/identity.ts";
 import type { HeldBlob } from "../../pieces/piece-store.ts";
@@ -44,7 +45,7 @@ export class PartOpenings {
   }
 
   addList(caller: BlobRequest, list: HashList): void {
-    this.#lists.set(keyOf(caller), list);
+    this.#lists.set(keyOf(caller), { ...list, hashes: ownBytes(list.hashes) });
   }
 }
 

@@ -3,7 +3,7 @@
 // children, so that only the platforms that clients pull are downloaded. If it replaces a cached tag,
 // it first waits for the platforms that the tag had.
 
-import { type Env, err, ok } from "@sampan/env";
+import { type Env, err, ok, ownBytes } from "@sampan/env";
 import { forEachConcurrently, SingleFlight } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Store } from "@sampan/kv/txn";
@@ -171,7 +171,11 @@ export function createManifestFills(
         pendingBytes -= content.bytes.length;
         for (const key of keys) if (fills.get(key) === fill) fills.delete(key);
         if (result.ok) unstored.delete(keyOf(repository, content.digest));
-        else unstored.set(keyOf(repository, content.digest), content);
+        else
+          unstored.set(keyOf(repository, content.digest), {
+            ...content,
+            bytes: ownBytes(content.bytes),
+          });
         if (!result.ok && result.error.code !== "read-only") {
           const fields = { repository: repository.name, digest: content.digest, ...result.error };
           env.log.warn("cannot cache an artifact of the upstream registry", fields);

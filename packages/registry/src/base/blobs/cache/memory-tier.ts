@@ -1,5 +1,6 @@
 // Small blobs in memory. A miss reads and verifies the whole blob before it answers.
 
+import { ownBytes } from "@sampan/env";
 import { Semaphore, SingleFlight } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
 import type { ByteRange, Digest } from "@sampan/oci/model";
@@ -74,7 +75,7 @@ export class MemoryTier {
   }
 
   async #fill(blob: StoredBlob): Promise<void> {
-    const blocks = await Array.fromAsync(this.#fetch(blob));
+    const blocks = await Array.fromAsync(this.#fetch(blob), ownBytes);
     this.#entries.set(blob.digest, { bytes: blob.bytes, blocks });
     if (this.#entries.has(blob.digest)) this.#usedBytes += blob.bytes;
     this.#metrics.usedBytes.set(this.#usedBytes, tier);
