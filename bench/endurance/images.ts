@@ -63,15 +63,22 @@ export async function pushImage(registry: Server, turn: number): Promise<Image> 
   return { repository, tag, manifest: digestOf(body), config: config.digest, layer: layer.digest };
 }
 
-/** Throws an AssertionError if the content is wrong. */
 export async function pullImage(server: Server, image: Image): Promise<void> {
-  const check = async (path: string, digest: string) => {
-    const response = await send(server, `/v2/${image.repository}/${path}`);
-    const found = digestOf(new Uint8Array(await response.arrayBuffer()));
-    assert.equal(found, digest, `${server.name} returned the wrong content for ${path}`);
-  };
-  await check(`manifests/${image.tag}`, image.manifest);
-  for (const digest of [image.config, image.layer]) await check(`blobs/${digest}`, digest);
+  await pullManifest(server, image);
+  for (const digest of [image.config, image.layer]) {
+    await pull(server, `/v2/${image.repository}/blobs/${digest}`, digest);
+  }
+}
+
+export async function pullManifest(server: Server, image: Image): Promise<void> {
+  await pull(server, `/v2/${image.repository}/manifests/${image.tag}`, image.manifest);
+}
+
+/** Throws an AssertionError if the content is wrong. */
+async function pull(server: Server, path: string, digest: string): Promise<void> {
+  const response = await send(server, path);
+  const found = digestOf(new Uint8Array(await response.arrayBuffer()));
+  assert.equal(found, digest, `${server.name} returned the wrong content for ${path}`);
 }
 
 export async function deleteImage(registry: Server, image: Image): Promise<void> {

@@ -7,27 +7,29 @@ import { parseArgs } from "node:util";
 import { errorMessage } from "@sampan/env";
 import { interruptions } from "#harness/command";
 import { createMix } from "./mix.ts";
-import { repeat, sleepUntil } from "./pace.ts";
+import { Pauses, repeat, sleepUntil } from "./pace.ts";
 import { conclude, printProgress, type Run, save } from "./report.ts";
-import { createServers, measure } from "./servers.ts";
+import { createServers, measure, type Server } from "./servers.ts";
 import { type Site, startSite } from "./site.ts";
-import { growthPercentMax } from "./trend.ts";
 
 const sampleMs = 30_000;
 /** The agents' join token lasts a day. */
 const minutesMax = 1_200;
-const usage = `usage: npm run endurance -- [--minutes N] [--json FILE]
+const usage = `usage: npm run endurance -- [--minutes N] [--leak BYTES] [--json FILE]
 
-Runs a registry, a supernode, agents, PD and three stores under a steady load. Fails if the heap after
-a collection, the RSS or the descriptors of a process grow by over ${growthPercentMax}% in the second half.
-The RSS leaves out mapped files and the allocator's free pages, and
-the descriptors leave out RocksDB's table files.
+Runs a registry, a supernode, agents, PD and three stores under a steady load.
+Fails if the heap, buffers, native memory, RSS or descriptors of a process keep
+growing after the first third. See docs/results/faults.md.
 
-  --minutes N  the duration (default: 45); below about 40, caches still fill in the second half
-  --json FILE  where to save the samples and the verdict (default: build/endurance.json)`;
+  --minutes N   the duration (default: 45); a shorter run may judge caches that
+                are still filling
+  --leak BYTES  make each server leak this much for each small request, in its
+                heap and again outside it, to check that the test fails
+  --json FILE   where to save the samples and the verdict
+                (default: build/endurance.json)`;
 
-const { minutes, file } = readCommandLine();
-const run: Run = { node: process.version, minutes, load: [], samples: {} };
+const { minutes, leakBytes, file } = readCommandLine();
+const run: Run = { node: process.version, minutes, leakBytes, load: [], samples: {} };
 save(run, file);
 const directory = mkdtempSync(join(tmpdir(), "sampan-endurance-"));
 console.log(`starting the servers in ${directory}, which is kept if the run fails`);
@@ -43,21 +45,24 @@ if (conclude(run, file)) rmSync(directory, { recursive: true });
 else process.exitCode = 1;
 
 async function endure(site: Site): Promise<void> {
-  const loads = (await createMix(site)).map((work) => {
+  const pauses = new Pauses();
+  const loads = (await createMix(site, leakBytes)).map((work) => {
     const tally = { name: work.name, done: 0, skipped: 0, failed: 0, wrong: 0 };
     run.load.push(tally);
-    return repeat(work, tally, stop.signal);
+    return repeat(pauses.pausable(work), tally, stop.signal);
   });
+  for (const { name } of site.measured) run.samples[name] = [];
   const startMs = performance.now();
   try {
     for (let dueMs = sampleMs; dueMs <= minutes * 60_000; dueMs += sampleMs) {
       await sleepUntil(startMs + dueMs, stop.signal);
       stop.signal.throwIfAborted();
       const atSeconds = Math.round((performance.now() - startMs) / 1000);
-      for (const server of site.measured) {
-        const sample = { atSeconds, ...(await measure(server)) };
-        run.samples[server.name] = [...(run.samples[server.name] ?? []), sample];
-      }
+      const sample = async (server: Server) => {
+        const found = { atSeconds, ...(await measure(server)) };
+        run.samples[server.name]?.push(found);
+      };
+      await pauses.during(() => Promise.all(site.measured.map(sample)));
       save(run, file);
       if (dueMs % 60_000 === 0) printProgress(run, atSeconds);
     }
@@ -67,11 +72,12 @@ async function endure(site: Site): Promise<void> {
   }
 }
 
-function readCommandLine(): { minutes: number; file: string } {
+function readCommandLine(): { minutes: number; leakBytes: number; file: string } {
   try {
     const { values } = parseArgs({
       options: {
         minutes: { type: "string", default: "45" },
+        leak: { type: "string", default: "0" },
         json: { type: "string", default: "build/endurance.json" },
         help: { type: "boolean", default: false },
       },
@@ -85,7 +91,10 @@ function readCommandLine(): { minutes: number; file: string } {
         `--minutes must be a whole number from 1 to ${minutesMax}, not ${values.minutes}`,
       );
     }
-    return { minutes: Number(values.minutes), file: values.json };
+    if (!/^\d{1,5}$/.test(values.leak)) {
+      throw new Error(`--leak must be a whole number from 0 to 99999, not ${values.leak}`);
+    }
+    return { minutes: Number(values.minutes), leakBytes: Number(values.leak), file: values.json };
   } catch (error) {
     console.error(`${errorMessage(error)}\n\n${usage}`);
     return process.exit(2);

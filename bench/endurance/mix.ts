@@ -1,29 +1,34 @@
 // The steady load. The amount of live content is constant, but it keeps being replaced.
 
 import assert from "node:assert/strict";
-import { randomBytes } from "node:crypto";
 import { rm } from "node:fs/promises";
-import { createNodeEnv } from "@sampan/env/node";
-import { createGrpcTransport, openClient } from "@sampan/kv/client";
 import {
   abortPull,
   abortPush,
   deleteImage,
   type Image,
   pullImage,
+  pullManifest,
   pushImage,
   send,
 } from "./images.ts";
+import { withStore, writeAndRead } from "./keys.ts";
 import type { Work } from "./pace.ts";
+import { leak } from "./servers.ts";
 import type { Site } from "./site.ts";
 
 const liveImagesMax = 15;
 /** The oldest images are not pulled, so that no pull meets a deletion. */
 const pulledImagesMax = 8;
 const keysCount = 200;
+/** Cheap requests come in bursts of this many, so that a small leak in each adds up to megabytes. */
+const burstSize = 25;
 
-/** First rolls out enough images to fill the caches of the supernode and the agents. */
-export async function createMix(site: Site): Promise<Work[]> {
+/**
+ * First rolls out enough images to fill the caches of the supernode and the agents. Each server leaks
+ * `leakBytes` for each request of a burst.
+ */
+export async function createMix(site: Site, leakBytes: number): Promise<Work[]> {
   const { registry, agents } = site;
   const sources = [registry, ...agents];
   /** The newest comes first. */
@@ -45,6 +50,20 @@ export async function createMix(site: Site): Promise<Work[]> {
   };
   const pull = (turn: number) => pullImage(pick(sources, turn), someImage(turn));
   const list = async (turn: number) => await (await send(registry, pick(lists, turn))).json();
+  const burst = (turn: number) =>
+    withStore(site, async (store) => {
+      const request = async (number: number) => {
+        const pulls = sources.map((source) => pullManifest(source, someImage(number)));
+        await Promise.all([...pulls, writeAndRead(store, [`small/${number % keysCount}`], 16)]);
+        if (leakBytes > 0) for (const server of site.measured) leak(server, leakBytes);
+      };
+      await Promise.all(numbersOf(turn, burstSize).map(request));
+    });
+  // These values keep the stores flushing.
+  const writeLarge = (turn: number) => {
+    const keys = numbersOf(turn, 10).map((number) => `large/${number % keysCount}`);
+    return withStore(site, (store) => writeAndRead(store, keys, 48 * 1024));
+  };
   // Each node joins and is killed, then comes back and leaves for good.
   let isNew = true;
   const visit = async () => {
@@ -63,8 +82,9 @@ export async function createMix(site: Site): Promise<Work[]> {
     { name: "pulls", everyMs: 4_000, run: pull },
     { name: "aborts", everyMs: 13_000, run: abort },
     { name: "lists", everyMs: 7_000, run: list },
-    { name: "visits", everyMs: 110_000, run: visit },
-    { name: "kv-clients", everyMs: 9_000, run: createKvClients(site.pdAddress) },
+    { name: "visits", everyMs: 110_000, isLong: true, run: visit },
+    { name: "kv-writes", everyMs: 9_000, run: writeLarge },
+    { name: "bursts", everyMs: 5_000, run: burst },
   ];
 }
 
@@ -76,31 +96,8 @@ const lists = [
   "/api/v2.0/audit-logs",
 ];
 
-/** Each client connects, writes enough to keep the stores flushing, reads it back and leaves. */
-function createKvClients(pdAddress: string): Work["run"] {
-  const env = createNodeEnv({ service: "endurance", log: { level: "error", format: "json" } });
-  return async (turn) => {
-    const client = await openClient(
-      env,
-      { transport: createGrpcTransport() },
-      { endpoints: [pdAddress] },
-    );
-    try {
-      const store = client.store();
-      const keyOf = (at: number) => Buffer.from(`endurance/${(turn * 10 + at) % keysCount}`);
-      const value = randomBytes(48 * 1024);
-      const written = await store.transact(async (transaction) => {
-        for (let at = 0; at < 10; at++) transaction.put(keyOf(at), value);
-      });
-      if (written.type !== "committed") throw new Error(`a transaction was ${written.type}`);
-      await store.transact(async (transaction) => {
-        const found = await transaction.get(keyOf(0));
-        assert.ok(found && value.equals(found), "a store returned the wrong value");
-      });
-    } finally {
-      await client.close();
-    }
-  };
+function numbersOf(turn: number, count: number): number[] {
+  return Array.from({ length: count }, (_, at) => turn * count + at);
 }
 
 function pick<Item>(items: readonly Item[], turn: number): Item {

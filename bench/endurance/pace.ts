@@ -7,6 +7,8 @@ import { errorMessage } from "@sampan/env";
 export interface Work {
   readonly name: string;
   readonly everyMs: number;
+  /** A pause does not wait for the end of a long turn. */
+  readonly isLong?: boolean;
   /** Throws an AssertionError if a server returns wrong content. */
   run(turn: number): Promise<unknown>;
 }
@@ -23,6 +25,27 @@ const shownErrorsMax = 10;
 /** On a busy machine, a few requests time out. */
 const failedShareMax = 0.02;
 const doneShareMin = 0.5;
+
+/** Pauses the load, so that a measurement does not count requests in flight. */
+export class Pauses {
+  readonly #turns = new Set<Promise<unknown>>();
+  #pause: Promise<unknown> = Promise.resolve();
+
+  /** Returns the same work, whose turns wait for the end of a pause. */
+  pausable(work: Work): Work {
+    const run = (turn: number) => {
+      const running = this.#pause.then(() => work.run(turn));
+      this.#turns.add(running);
+      return running.finally(() => this.#turns.delete(running));
+    };
+    return work.isLong ? work : { ...work, run };
+  }
+
+  during(action: () => Promise<unknown>): Promise<unknown> {
+    this.#pause = Promise.allSettled(this.#turns).then(action);
+    return this.#pause;
+  }
+}
 
 /** Updates the tally until the signal is aborted. */
 export async function repeat(work: Work, tally: Tally, signal: AbortSignal): Promise<void> {

@@ -1,20 +1,98 @@
-// Preloaded into each server. It answers the parent's message with the memory in use after a collection.
+// Preloaded into each server. It answers the parent's messages.
 
+import { dlopen } from "node:ffi";
 import { isMainThread } from "node:worker_threads";
 
+/** Memory in use after a collection. */
+export interface Memory {
+  /** The main thread's JavaScript heap. */
+  readonly heapBytes: number;
+  /** The contents of the main thread's buffers. */
+  readonly bufferBytes: number;
+  /** What malloc has handed out, without those buffers and `rocksBytes`. */
+  readonly nativeBytes: number;
+  /** RocksDB's block caches and unflushed memtables, which it keeps within their configured sizes. */
+  readonly rocksBytes: number;
+  readonly rssBytes: number;
+}
+
+/** Only "measure" has an answer. */
+export type Message = "measure" | { readonly leakBytes: number };
+
+/** The part of the RocksDB addon that the probe uses. */
+interface Rocks {
+  open(options: { families: unknown[] }, createError: unknown): Promise<object>;
+  close(database: object): Promise<void>;
+  property(database: object, family: number, name: string): Promise<string | null>;
+  trimAllocator(): boolean;
+}
+
+let rocks: Rocks | undefined;
+/** The number of column families of each open database. */
+const databases = new Map<object, number>();
+const leaked: unknown[] = [];
+
 if (isMainThread) {
-  // A server trims the C allocator only after 32 MiB of growth, which is far more than the test allows.
-  let trimAllocator: (() => unknown) | undefined;
-  const { dlopen } = process;
-  process.dlopen = (addon: { exports?: { trimAllocator?: () => unknown } }, ...rest) => {
-    dlopen(addon, ...rest);
-    trimAllocator ??= addon.exports?.trimAllocator;
-  };
-  process.on("message", () => {
-    globalThis.gc?.();
-    trimAllocator?.();
-    process.send?.(process.memoryUsage());
+  const { functions } = dlopen(process.env["ENDURANCE_LIBRARY"] ?? "", {
+    allocated_bytes: { arguments: [], return: "uint64" },
+    malloc: { arguments: ["uint64"], return: "pointer" },
+  });
+  watchDatabases();
+  process.on("message", async (message: Message) => {
+    if (message === "measure") {
+      process.send?.(await measure(functions.allocated_bytes));
+    } else {
+      leaked.push(new Array(Math.round(message.leakBytes / 8)).fill(0));
+      functions.malloc(BigInt(message.leakBytes));
+    }
   });
   process.on("disconnect", () => process.exit(1));
   process.channel?.unref();
+}
+
+function watchDatabases(): void {
+  const load = process.dlopen;
+  process.dlopen = (addon: { exports?: Rocks }, ...rest) => {
+    load(addon, ...rest);
+    if (addon.exports?.trimAllocator === undefined) return;
+    rocks = addon.exports;
+    const { open, close } = rocks;
+    rocks.open = async (options, createError) => {
+      const database = await open(options, createError);
+      databases.set(database, options.families.length);
+      return database;
+    };
+    rocks.close = (database) => {
+      databases.delete(database);
+      return close(database);
+    };
+  };
+}
+
+async function measure(allocatedBytes: () => bigint): Promise<Memory> {
+  const rocksBytes = await readRocksBytes();
+  // The second collection waits until the buffers that the first found dead have been freed.
+  globalThis.gc?.();
+  globalThis.gc?.();
+  // A server trims the C allocator only after 32 MiB of growth, which is far more than the test allows.
+  rocks?.trimAllocator();
+  const { heapUsed, arrayBuffers, rss } = process.memoryUsage();
+  return {
+    heapBytes: heapUsed,
+    bufferBytes: arrayBuffers,
+    nativeBytes: Number(allocatedBytes()) - arrayBuffers - rocksBytes,
+    rocksBytes,
+    rssBytes: rss,
+  };
+}
+
+/** Leaves out flushed memtables, so that one which a leaked iterator holds counts as a leak. */
+async function readRocksBytes(): Promise<number> {
+  const reads = [...databases].flatMap(([database, families]) => [
+    rocks?.property(database, 0, "rocksdb.block-cache-usage"),
+    ...Array.from({ length: families }, (_, family) =>
+      rocks?.property(database, family, "rocksdb.cur-size-all-mem-tables"),
+    ),
+  ]);
+  return (await Promise.all(reads)).reduce((sum, bytes) => sum + Number(bytes), 0);
 }

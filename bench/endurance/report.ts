@@ -9,6 +9,7 @@ import { type Measure, measures, trendsOf } from "./trend.ts";
 export interface Run {
   readonly node: string;
   readonly minutes: number;
+  readonly leakBytes: number;
   readonly load: Tally[];
   /** By the name of the process. */
   readonly samples: Record<string, (Sample & { readonly atSeconds: number })[]>;
@@ -19,9 +20,10 @@ const sstFilesMax = 50;
 
 const labels = {
   heapBytes: "heap",
+  bufferBytes: "buffers",
+  nativeBytes: "native",
   rssBytes: "RSS",
   descriptors: "descriptors",
-  storedBytes: "stored",
 };
 
 export function printProgress({ minutes, load, samples }: Run, atSeconds: number): void {
@@ -41,18 +43,16 @@ export function conclude(run: Run, file: string): boolean {
     trendsOf(series).map((trend) => ({ name, ...trend })),
   );
   const verdicts: boolean[] = [];
-  const print = (isOk: boolean | null, name: string, text: string): void => {
-    if (isOk !== null) verdicts.push(isOk);
-    console.log(`${isOk === false ? "FAIL" : "    "} ${name.padEnd(10)} ${text}`);
+  const print = (isOk: boolean, name: string, text: string): void => {
+    verdicts.push(isOk);
+    console.log(`${isOk ? "    " : "FAIL"} ${name.padEnd(10)} ${text}`);
   };
-  console.log("\nGrowth in the second half:");
-  for (const { name, measure, middle, end, growthPercent, isLevel } of trends) {
-    const change = `${format(measure, middle)} to ${format(measure, end)}`;
-    print(
-      isLevel,
-      name,
-      `${labels[measure].padEnd(11)} ${change} ${growthPercent.toFixed(1).padStart(7)}%`,
-    );
+  console.log("\nGrowth after the warm-up:");
+  for (const { name, measure, first, last, growthPerMinute, limitPerMinute, isLevel } of trends) {
+    const change = `${format(measure, first)} to ${format(measure, last)}`;
+    const growth = `${formatRate(measure, growthPerMinute).padStart(10)} a minute`;
+    const limit = `limit ${formatRate(measure, limitPerMinute)}`;
+    print(isLevel, name, `${labels[measure].padEnd(11)} ${change} ${growth} (${limit})`);
   }
   console.log("\nOpen table files, at most:");
   for (const [name, series] of Object.entries(run.samples)) {
@@ -82,4 +82,8 @@ export function save(result: object, file: string): void {
 
 function format(measure: Measure, value: number): string {
   return (measure === "descriptors" ? String(value) : `${(value / 1e6).toFixed(1)} MB`).padStart(9);
+}
+
+function formatRate(measure: Measure, value: number): string {
+  return measure === "descriptors" ? value.toFixed(2) : `${Math.round(value / 1e3)} kB`;
 }

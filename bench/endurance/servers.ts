@@ -5,8 +5,10 @@ import { readlink } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { type Child, startDaemon, tryRun } from "#harness/command";
+import { preloadLibrary } from "#harness/preload";
+import { root } from "#harness/root";
 import { type Command, cpuSeconds } from "../harness/process.ts";
-import type { Usage } from "./trend.ts";
+import type { Memory, Message } from "./probe.ts";
 
 export type ServerCommand = Pick<Command, "name" | "args" | "env" | "url" | "readyPath">;
 
@@ -17,7 +19,10 @@ export interface Server {
   readonly child: Child;
 }
 
-export interface Sample extends Usage {
+export interface Sample extends Memory {
+  readonly descriptors: number;
+  readonly cpuSeconds: number;
+  readonly storedBytes: number;
   readonly sockets: number;
   /** These are not counted as descriptors, because their number rises until the next compaction. */
   readonly sstFiles: number;
@@ -32,18 +37,41 @@ export interface Servers {
 }
 
 const probe = fileURLToPath(new URL("./probe.js", import.meta.url));
+/**
+ * V8 optimizes a function after thousands of calls, so under a light load its code grows for hours. With
+ * these flags, a function gets its code and feedback at its first call, and keeps them.
+ */
+const steadyCodeFlags = [
+  "--max-opt=1",
+  "--always-sparkplug",
+  "--no-lazy-feedback-allocation",
+  "--no-flush-bytecode",
+];
 /** A server that does not answer the probe for this long is killed, which fails the run. */
 const answerMsMax = 180_000;
 
 export function createServers(directory: string): Servers {
   const children = new Map<string, Child>();
+  const library = preloadLibrary(join(root, "bench", "endurance"), ["allocated.c"]);
+  // Unlike --import, --require leaves the thread pool unused until the program has sized it.
+  const flags = [
+    ...steadyCodeFlags,
+    "--expose-gc",
+    "--disable-warning=ExperimentalWarning",
+    "--require",
+    probe,
+  ];
   return {
     async start({ name, args, env, url, readyPath }) {
       const data = join(directory, name, "data");
       mkdirSync(join(directory, name), { recursive: true });
-      // Unlike --import, --require leaves the thread pool unused until the program has sized it.
-      const child = startDaemon(process.execPath, ["--expose-gc", "--require", probe, ...args], {
-        environment: { ...env, SAMPAN_DATA: data, SAMPAN_LOG_LEVEL: "warn" },
+      const child = startDaemon(process.execPath, [...flags, ...args], {
+        environment: {
+          ...env,
+          SAMPAN_DATA: data,
+          SAMPAN_LOG_LEVEL: "warn",
+          ENDURANCE_LIBRARY: library,
+        },
         logFile: join(directory, `${name}.log`),
         ipc: true,
       });
@@ -58,12 +86,17 @@ export function createServers(directory: string): Servers {
   };
 }
 
-/** The heap is that of the main thread. Other threads and buffers count only in the RSS. */
+/** Makes the server lose this much memory in its heap, and as much outside it. */
+export function leak({ child }: Server, leakBytes: number): void {
+  child.process.send({ leakBytes } satisfies Message, () => {});
+}
+
+/** The RSS leaves out `rocksBytes` and `mappedFileBytes`. */
 export async function measure({ child, data }: Server): Promise<Sample> {
   const late = setTimeout(() => void child.kill(), answerMsMax);
   // If the server has ended, `nextMessage` reports that with its log.
-  child.process.send("measure", () => {});
-  const memory = await child.nextMessage<NodeJS.MemoryUsage>().finally(() => clearTimeout(late));
+  child.process.send("measure" satisfies Message, () => {});
+  const memory = await child.nextMessage<Memory>().finally(() => clearTimeout(late));
   const { pid = 0 } = child.process;
   const targetOf = (name: string) => readlink(`/proc/${pid}/fd/${name}`).catch(() => "closed");
   const open = await Promise.all(readdirSync(`/proc/${pid}/fd`).map(targetOf));
@@ -71,8 +104,8 @@ export async function measure({ child, data }: Server): Promise<Sample> {
   const status = readFileSync(`/proc/${pid}/status`, "utf8");
   const mappedFileBytes = 1024 * Number(/^RssFile:\s*(\d+)/m.exec(status)?.[1]);
   return {
-    heapBytes: memory.heapUsed,
-    rssBytes: memory.rss - mappedFileBytes,
+    ...memory,
+    rssBytes: memory.rssBytes - mappedFileBytes - memory.rocksBytes,
     mappedFileBytes,
     descriptors: open.length - sstFiles,
     sockets: open.filter((target) => target.startsWith("socket:")).length,

@@ -2,29 +2,66 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { trendsOf } from "./trend.ts";
+import { type Measure, trendsOf, type Usage } from "./trend.ts";
 
-const shapes: readonly [string, (at: number) => number, boolean][] = [
-  ["a cache that fills in the first half", (at) => Math.min(at, 40), true],
-  ["a spike in the last sample", (at) => (at === 99 ? 200 : 100), true],
-  ["a step of exactly 5%", (at) => (at < 70 ? 100 : 105), true],
-  ["a step of 6%", (at) => (at < 70 ? 100 : 106), false],
-  ["a steady leak of just over 5% in each half", (at) => 940 + at, false],
-  ["a figure that was not measured", () => Number.NaN, false],
+const MB = 1e6;
+const requestsPerMinute = 300;
+const steady = {
+  heapBytes: 30 * MB,
+  bufferBytes: 4 * MB,
+  nativeBytes: 12 * MB,
+  rssBytes: 60 * MB,
+  descriptors: 60,
+};
+const leakOf = (bytes: number) => (minute: number) => bytes * requestsPerMinute * minute;
+
+const shapes: readonly [string, Measure, (minute: number) => number, boolean][] = [
+  ["a cache that fills during the warm-up", "heapBytes", (at) => Math.min(at, 15) * MB, true],
+  [
+    "two modules that load late",
+    "heapBytes",
+    (at) => (Number(at > 22) + Number(at > 33)) * MB,
+    true,
+  ],
+  ["a spike in the last sample", "heapBytes", (at) => (at === 45 ? 100 * MB : 0), true],
+  ["a sawtooth", "rssBytes", (at) => ((at - 0.5) % 25) * MB * Number(at < 40.5), true],
+  ["a leak of 90 bytes for each request", "heapBytes", leakOf(90), true],
+  ["a leak of 110 bytes for each request", "heapBytes", leakOf(110), false],
+  ["a leak of 160 bytes for each request", "nativeBytes", leakOf(160), false],
+  ["a leak of 400 bytes for each request", "bufferBytes", leakOf(400), false],
+  ["a leak under a sawtooth", "nativeBytes", (at) => leakOf(300)(at) + (at % 2.5) * MB, false],
+  [
+    "a table that doubles as it leaks",
+    "heapBytes",
+    (at) => leakOf(110)(at) + Number(at > 30) * MB,
+    false,
+  ],
+  ["a leak of a megabyte every five minutes", "rssBytes", (at) => Math.floor(at / 5) * MB, false],
+  ["a leak of one every five minutes", "descriptors", (at) => Math.floor(at / 5), false],
+  ["a figure that was not measured", "nativeBytes", () => Number.NaN, false],
 ];
 
-for (const [name, valueAt, isLevel] of shapes) {
-  test(`${name} ${isLevel ? "passes" : "fails"}`, () => {
-    const samples = Array.from({ length: 100 }, (_, at) => valueAt(at)).map((value) => ({
-      heapBytes: value,
-      rssBytes: value,
-      descriptors: value,
-      storedBytes: value,
-      cpuSeconds: 0,
-    }));
-    assert.deepEqual(
-      trendsOf(samples).map((trend) => trend.isLevel),
-      [isLevel, isLevel, isLevel, null],
-    );
+for (const [name, measure, growthAt, isLevel] of shapes) {
+  test(`${measure}: ${name} ${isLevel ? "passes" : "fails"}`, () => {
+    const samples = samplesOf(45, (minute) => ({ [measure]: steady[measure] + growthAt(minute) }));
+    assert.deepEqual(failuresOf(samples), isLevel ? [] : [measure]);
   });
+}
+
+test("a run that is too short to judge fails", () => {
+  assert.equal(failuresOf(samplesOf(1, () => ({}))).length, Object.keys(steady).length);
+});
+
+function samplesOf(minutes: number, changeAt: (minute: number) => Partial<Usage>): Usage[] {
+  return Array.from({ length: 2 * minutes }, (_, at) => (at + 1) / 2).map((minute) => ({
+    ...steady,
+    atSeconds: 60 * minute,
+    ...changeAt(minute),
+  }));
+}
+
+function failuresOf(samples: readonly Usage[]): Measure[] {
+  return trendsOf(samples)
+    .filter((trend) => !trend.isLevel)
+    .map((trend) => trend.measure);
 }

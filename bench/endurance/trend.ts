@@ -1,34 +1,71 @@
-// Decides whether a process has grown in the second half of a run.
+// Decides whether a process keeps growing.
 
 import { median } from "../harness/result.ts";
 
-export const measures = ["heapBytes", "rssBytes", "descriptors", "storedBytes"] as const;
+export const measures = [
+  "heapBytes",
+  "bufferBytes",
+  "nativeBytes",
+  "rssBytes",
+  "descriptors",
+] as const;
 export type Measure = (typeof measures)[number];
-export type Usage = Readonly<Record<Measure | "cpuSeconds", number>>;
+export type Usage = Readonly<Record<Measure | "atSeconds", number>>;
 
-export const growthPercentMax = 5;
+/** The growth that is allowed in a minute. In that time, the bursts bring each server 300 requests. */
+const limits: Record<Measure, (level: number) => number> = {
+  heapBytes: () => 30_000,
+  nativeBytes: () => 45_000,
+  // Pools grow by whole buffers of up to several megabytes.
+  bufferBytes: () => 100_000,
+  // This also covers other threads' heaps, their stacks and the gaps between allocations.
+  rssBytes: (level) => 0.002 * level,
+  descriptors: (level) => 0.002 * level,
+};
+
+/** The first three parts of a run warm the servers up. */
+const partsCount = 9;
+const judgedPartsCount = 6;
 
 export interface Trend {
   readonly measure: Measure;
-  readonly middle: number;
-  readonly end: number;
-  readonly growthPercent: number;
-  /** Null for stored bytes, which include the audit log and vary with compactions. */
-  readonly isLevel: boolean | null;
+  /** The levels in the first and the last of the judged parts. */
+  readonly first: number;
+  readonly last: number;
+  readonly growthPerMinute: number;
+  readonly limitPerMinute: number;
+  readonly isLevel: boolean;
 }
 
 /**
- * Compares the last fifth of each half of evenly spaced samples. It takes their medians, so that a
- * request in flight during one sample does not decide the result.
+ * A leak raises the level from each part of a run to the next. A module that loads late or a pool that
+ * grows raises it once, which the median of the rises ignores. A level that only swings ends where it
+ * began, which their mean shows. So the growth is the smaller of the two.
  */
 export function trendsOf(samples: readonly Usage[]): Trend[] {
-  const width = Math.ceil(samples.length / 10);
+  const edgeOf = (part: number) => Math.floor((part * samples.length) / partsCount);
+  const parts = Array.from({ length: partsCount }, (_, part) =>
+    samples.slice(edgeOf(part), edgeOf(part + 1)),
+  ).slice(-judgedPartsCount);
+  const seconds = parts.map((part) => levelOf(part, "atSeconds"));
+  const partMinutes = meanRise(seconds) / 60;
   return measures.map((measure) => {
-    const values = samples.map((sample) => sample[measure]);
-    const middle = median(values.slice(0, Math.floor(values.length / 2)).slice(-width));
-    const end = median(values.slice(-width));
-    const growthPercent = (100 * (end - middle)) / middle;
-    const isLevel = measure === "storedBytes" ? null : growthPercent <= growthPercentMax;
-    return { measure, middle, end, growthPercent, isLevel };
+    const levels = parts.map((part) => levelOf(part, measure));
+    const [first = Number.NaN, last = Number.NaN] = [levels[0], levels.at(-1)];
+    const rises = levels.slice(1).map((level, at) => level - (levels[at] ?? Number.NaN));
+    const growthPerMinute = Math.min(median(rises), meanRise(levels)) / partMinutes;
+    const limitPerMinute = limits[measure](first);
+    const isLevel = growthPerMinute <= limitPerMinute;
+    return { measure, first, last, growthPerMinute, limitPerMinute, isLevel };
   });
+}
+
+/** Returns the lower quartile, because background work adds to many samples. */
+function levelOf(samples: readonly Usage[], field: keyof Usage): number {
+  const values = samples.map((sample) => sample[field]).sort((a, b) => a - b);
+  return values[Math.floor(values.length / 4)] ?? Number.NaN;
+}
+
+function meanRise(values: readonly number[]): number {
+  return ((values.at(-1) ?? Number.NaN) - (values[0] ?? Number.NaN)) / (values.length - 1);
 }
