@@ -17,11 +17,7 @@ async function deliver(
   onTake?: (index: number) => Promise<void>,
 ) {
   let sent = 0;
-  // In a busy process, each message comes from another slab of Node's pool.
-  const encode = () => {
-    const bytes = sizes[sent++] ?? 0;
-    return Buffer.alloc(Math.max(bytes, Buffer.poolSize)).subarray(0, bytes);
-  };
+  const encode = () => Buffer.alloc(sizes[sent++] ?? 0);
   const { Deliver } = Replication.methods;
   const methods = { Deliver: { ...Deliver, request: { ...Deliver.request, encode } } };
   await once(server.listen(0, "127.0.0.1"), "listening");
@@ -43,7 +39,7 @@ async function deliver(
   for await (const _ of connection.client(padded).Deliver(frames()));
 }
 
-async function retainedBytes(t: TestContext, sizes: readonly number[]): Promise<number> {
+test("a stream that gets no response does not retain the messages that it has sent", async (t) => {
   setFlagsFromString("--expose-gc");
   const collect = runInNewContext("gc") as () => void;
   const bufferBytes = () => {
@@ -60,17 +56,7 @@ async function retainedBytes(t: TestContext, sizes: readonly number[]): Promise<
       response.stream.respond({ "grpc-status": "0" }, { endStream: true });
     });
   });
-  await deliver(t, server, sizes);
-  return retained;
-}
-
-test("a stream that gets no response does not retain the messages that it has sent", async (t) => {
-  const retained = await retainedBytes(t, new Array(200).fill(4096));
-  assert.ok(retained < 400_000, `${retained} bytes are retained`);
-});
-
-test("the messages in the retry buffer do not retain the slabs that they were cut from", async (t) => {
-  const retained = await retainedBytes(t, new Array(100).fill(100));
+  await deliver(t, server, new Array(200).fill(4096));
   assert.ok(retained < 400_000, `${retained} bytes are retained`);
 });
 

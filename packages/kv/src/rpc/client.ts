@@ -11,7 +11,6 @@ import {
   type ServiceError,
   setLogVerbosity,
 } from "@grpc/grpc-js";
-import { ownBytes } from "@sampan/env";
 import type { Draft, Message } from "../proto/codec.ts";
 import type { Method, Service } from "../proto/service.ts";
 import { type CallSource, Channels } from "./channels.ts";
@@ -71,8 +70,8 @@ const responseBytesMax = 2 ** 30;
 /** A quarter of a connection's stream IDs, so that the client moves before the server tells it to. */
 const callsMaxDefault = 2 ** 28;
 /**
- * Until the server responds, grpc-js keeps this much of a call to resend it. PD's Raft stream and region
- * heartbeats get no response, and their small messages take many times their size in memory.
+ * Until the server responds, grpc-js keeps this much of a call to resend it. PD's Raft stream gets no
+ * response, and its small messages take many times their size in memory.
  */
 const retryBytesMax = 16 * 1024;
 
@@ -168,15 +167,9 @@ function callStream(channels: CallSource, path: string, { request, response }: A
     { metadata = {}, signal }: CallOptions = {},
   ): AsyncIterable<unknown> => {
     const { connection, end } = channels.startCall();
-    let sentBytes = 0;
-    const encode = (draft: object): Buffer => {
-      const bytes = request.encode(draft);
-      sentBytes += bytes.length;
-      return sentBytes <= retryBytesMax ? ownBytes(bytes) : bytes;
-    };
     const stream = connection.makeBidiStreamRequest(
       path,
-      encode,
+      (draft: object) => request.encode(draft),
       (bytes) => decode(response, bytes),
       Metadata.fromHttp2Headers(metadata),
     );

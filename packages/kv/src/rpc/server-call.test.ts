@@ -91,6 +91,21 @@ test("a unary call gets the status that its bytes deserve, and the connection go
   assert.equal(page.headers[":status"], 415);
 });
 
+test("a stream without responses gets headers, so its client drops what it has sent", async (context) => {
+  const open = await serve(context, {
+    async *Many(requests) {
+      yield { status: (await Array.fromAsync(requests)).length };
+    },
+  });
+  const call = open("Many");
+  const outcome = outcomeOf(call);
+  call.write(abc);
+  await once(call, "response");
+  call.end(Buffer.concat([abc, abc]));
+  const { body, status } = await outcome;
+  assert.deepEqual([status, body], [0, three]);
+});
+
 test("responses that wait for their reader keep their bytes while others are sent", async (context) => {
   const textsOf = (letter: string) =>
     Array.from({ length: 40 }, (_, at) => `${letter}${at % 10}`.repeat(3_000 + 2_000 * (at % 9)));

@@ -24,6 +24,12 @@ const responseHeaders = {
   "grpc-accept-encoding": acceptedEncodings,
 };
 
+/**
+ * A stream that has no response by then gets its headers anyway. Until they arrive, a client keeps its
+ * requests to resend them, and in grpc-js each of those can keep 64 KiB of Node's buffer pool alive.
+ */
+const headersMsMax = 1_000;
+
 const timeoutPattern = /^(\d{1,16})([HMSmun])$/;
 const unitMs: Readonly<Record<string, number>> = {
   H: 3_600_000,
@@ -64,6 +70,7 @@ class ServerCall implements Outbox {
   /** It is created on first use, because most unary handlers ignore the signal. */
   #caller: AbortController | null = null;
   #deadline: Timer | null = null;
+  #headersDue: Timer | null = null;
   #isOver = false;
 
   constructor(env: Env, route: Route, stream: ServerHttp2Stream, headers: IncomingHttpHeaders) {
@@ -86,6 +93,7 @@ class ServerCall implements Outbox {
         this.#deadline = this.#env.clock.timer(parseTimeoutMs(this.#timeout), expire);
       }
       if (route.streams) {
+        this.#headersDue = this.#env.clock.timer(headersMsMax, () => this.#sendHeaders());
         const call = {
           signal: this.#signal(),
           outbox: this,
@@ -153,8 +161,14 @@ class ServerCall implements Outbox {
     const stream = this.#stream;
     if (!isOpen(stream)) this.#end(null);
     if (this.#isOver) return false;
-    if (!stream.headersSent) stream.respond(responseHeaders, { waitForTrailers: true });
+    this.#sendHeaders();
     return writeFramed(stream, this.#route.response, response);
+  }
+
+  #sendHeaders(): void {
+    const stream = this.#stream;
+    if (!stream.headersSent && isOpen(stream))
+      stream.respond(responseHeaders, { waitForTrailers: true });
   }
 
   /** The status is null if the client has gone. */
@@ -162,6 +176,7 @@ class ServerCall implements Outbox {
     if (this.#isOver) return;
     this.#isOver = true;
     this.#deadline?.cancel();
+    this.#headersDue?.cancel();
     if (status !== null && isOpen(this.#stream)) sendStatus(this.#stream, status);
     this.#caller?.abort();
     this.#requests.close();
