@@ -12,7 +12,7 @@ import { conclude, printProgress, type Run, save } from "./report.ts";
 import { createServers, measure, type Server } from "./servers.ts";
 import { type Site, startSite } from "./site.ts";
 
-const sampleMs = 30_000;
+const sampleMs = 60_000;
 /** The agents' join token lasts a day. */
 const minutesMax = 1_200;
 const usage = `usage: npm run endurance -- [--minutes N] [--leak BYTES] [--json FILE]
@@ -49,7 +49,7 @@ async function endure(site: Site): Promise<void> {
   const loads = (await createMix(site, leakBytes)).map((work) => {
     const tally = { name: work.name, done: 0, skipped: 0, failed: 0, wrong: 0 };
     run.load.push(tally);
-    return repeat(pauses.pausable(work), tally, stop.signal);
+    return repeat(work, tally, pauses, stop.signal);
   });
   for (const { name } of site.measured) run.samples[name] = [];
   const startMs = performance.now();
@@ -64,7 +64,7 @@ async function endure(site: Site): Promise<void> {
       };
       await pauses.during(() => Promise.all(site.measured.map(sample)));
       save(run, file);
-      if (dueMs % 60_000 === 0) printProgress(run, atSeconds);
+      printProgress(run, atSeconds);
     }
   } finally {
     stop.abort();

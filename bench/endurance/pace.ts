@@ -30,39 +30,52 @@ const doneShareMin = 0.5;
 export class Pauses {
   readonly #turns = new Set<Promise<unknown>>();
   #pause: Promise<unknown> = Promise.resolve();
+  #pausedMs = 0;
 
-  /** Returns the same work, whose turns wait for the end of a pause. */
-  pausable(work: Work): Work {
-    const run = (turn: number) => {
-      const running = this.#pause.then(() => work.run(turn));
-      this.#turns.add(running);
-      return running.finally(() => this.#turns.delete(running));
-    };
-    return work.isLong ? work : { ...work, run };
+  /** The length of all finished pauses. */
+  get pausedMs(): number {
+    return this.#pausedMs;
   }
 
-  during(action: () => Promise<unknown>): Promise<unknown> {
-    this.#pause = Promise.allSettled(this.#turns).then(action);
-    return this.#pause;
+  /** Runs a turn, after the current pause if there is one. */
+  async run(work: Work, turn: number): Promise<void> {
+    const running = this.#pause.then(() => work.run(turn));
+    if (!work.isLong) this.#turns.add(running);
+    await running.finally(() => this.#turns.delete(running));
+  }
+
+  async during(action: () => Promise<unknown>): Promise<void> {
+    const startMs = performance.now();
+    const acting = Promise.allSettled(this.#turns).then(action);
+    this.#pause = acting.finally(() => {
+      this.#pausedMs += performance.now() - startMs;
+    });
+    await this.#pause;
   }
 }
 
-/** Updates the tally until the signal is aborted. */
-export async function repeat(work: Work, tally: Tally, signal: AbortSignal): Promise<void> {
-  let dueMs = performance.now();
+/** Updates the tally until the signal is aborted. No turn is due during a pause. */
+export async function repeat(
+  work: Work,
+  tally: Tally,
+  pauses: Pauses,
+  signal: AbortSignal,
+): Promise<void> {
+  const now = () => performance.now() - pauses.pausedMs;
+  let dueMs = now();
   for (let turn = 0; !signal.aborted; turn++) {
     try {
-      await work.run(turn);
+      await pauses.run(work, turn);
       tally.done += 1;
     } catch (error) {
       tally.failed += 1;
       if (error instanceof AssertionError) tally.wrong += 1;
       if (tally.failed <= shownErrorsMax) console.log(`${work.name}: ${errorMessage(error)}`);
     }
-    const periods = Math.max(1, Math.floor((performance.now() - dueMs) / work.everyMs));
+    const periods = Math.max(1, Math.floor((now() - dueMs) / work.everyMs));
     tally.skipped += periods - 1;
     dueMs += periods * work.everyMs;
-    await sleepUntil(dueMs, signal);
+    await sleepUntil(dueMs + pauses.pausedMs, signal);
   }
 }
 

@@ -1,6 +1,7 @@
 // Preloaded into each server. It answers the parent's messages.
 
 import { dlopen } from "node:ffi";
+import { setTimeout as sleep } from "node:timers/promises";
 import { isMainThread } from "node:worker_threads";
 
 /** Memory in use after a collection. */
@@ -24,8 +25,16 @@ interface Rocks {
   open(options: { families: unknown[] }, createError: unknown): Promise<object>;
   close(database: object): Promise<void>;
   property(database: object, family: number, name: string): Promise<string | null>;
-  trimAllocator(): boolean;
+  flush(database: object): Promise<void>;
 }
+
+interface Allocator {
+  allocated_bytes(): bigint;
+  malloc_trim(keptBytes: bigint): number;
+}
+
+/** Buffer pools and HTTP servers let go of what has been idle for up to six seconds. */
+const quietMs = 7_000;
 
 let rocks: Rocks | undefined;
 /** The number of column families of each open database. */
@@ -36,11 +45,12 @@ if (isMainThread) {
   const { functions } = dlopen(process.env["ENDURANCE_LIBRARY"] ?? "", {
     allocated_bytes: { arguments: [], return: "uint64" },
     malloc: { arguments: ["uint64"], return: "pointer" },
+    malloc_trim: { arguments: ["uint64"], return: "int32" },
   });
   watchDatabases();
   process.on("message", async (message: Message) => {
     if (message === "measure") {
-      process.send?.(await measure(functions.allocated_bytes));
+      process.send?.(await measure(functions));
     } else {
       leaked.push(new Array(Math.round(message.leakBytes / 8)).fill(0));
       functions.malloc(BigInt(message.leakBytes));
@@ -54,7 +64,7 @@ function watchDatabases(): void {
   const load = process.dlopen;
   process.dlopen = (addon: { exports?: Rocks }, ...rest) => {
     load(addon, ...rest);
-    if (addon.exports?.trimAllocator === undefined) return;
+    if (addon.exports?.property === undefined) return;
     rocks = addon.exports;
     const { open, close } = rocks;
     rocks.open = async (options, createError) => {
@@ -69,18 +79,21 @@ function watchDatabases(): void {
   };
 }
 
-async function measure(allocatedBytes: () => bigint): Promise<Memory> {
+async function measure(allocator: Allocator): Promise<Memory> {
+  // A flush starts a new WAL file. The buffer of the old one has grown by up to a megabyte.
+  await Promise.all([...databases.keys()].map((database) => rocks?.flush(database)));
+  await sleep(quietMs);
   const rocksBytes = await readRocksBytes();
   // The second collection waits until the buffers that the first found dead have been freed.
   globalThis.gc?.();
   globalThis.gc?.();
-  // A server trims the C allocator only after 32 MiB of growth, which is far more than the test allows.
-  rocks?.trimAllocator();
+  // glibc keeps free pages, and a server returns them only after 32 MiB of growth, if at all.
+  allocator.malloc_trim(0n);
   const { heapUsed, arrayBuffers, rss } = process.memoryUsage();
   return {
     heapBytes: heapUsed,
     bufferBytes: arrayBuffers,
-    nativeBytes: Number(allocatedBytes()) - arrayBuffers - rocksBytes,
+    nativeBytes: Number(allocator.allocated_bytes()) - arrayBuffers - rocksBytes,
     rocksBytes,
     rssBytes: rss,
   };

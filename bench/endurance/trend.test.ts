@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { type Measure, trendsOf, type Usage } from "./trend.ts";
 
 const MB = 1e6;
-const requestsPerMinute = 300;
+const requestsPerMinute = 250;
 const steady = {
   heapBytes: 30 * MB,
   bufferBytes: 4 * MB,
@@ -25,15 +25,15 @@ const shapes: readonly [string, Measure, (minute: number) => number, boolean][] 
   ],
   ["a spike in the last sample", "heapBytes", (at) => (at === 45 ? 100 * MB : 0), true],
   ["a sawtooth", "rssBytes", (at) => ((at - 0.5) % 25) * MB * Number(at < 40.5), true],
-  ["a leak of 90 bytes for each request", "heapBytes", leakOf(90), true],
-  ["a leak of 110 bytes for each request", "heapBytes", leakOf(110), false],
-  ["a leak of 160 bytes for each request", "nativeBytes", leakOf(160), false],
-  ["a leak of 400 bytes for each request", "bufferBytes", leakOf(400), false],
+  ["a leak of 110 bytes for each request", "heapBytes", leakOf(110), true],
+  ["a leak of 130 bytes for each request", "heapBytes", leakOf(130), false],
+  ["a leak of 190 bytes for each request", "nativeBytes", leakOf(190), false],
+  ["a leak of 500 bytes for each request", "bufferBytes", leakOf(500), false],
   ["a leak under a sawtooth", "nativeBytes", (at) => leakOf(300)(at) + (at % 2.5) * MB, false],
   [
     "a table that doubles as it leaks",
     "heapBytes",
-    (at) => leakOf(110)(at) + Number(at > 30) * MB,
+    (at) => leakOf(130)(at) + Number(at > 30) * MB,
     false,
   ],
   ["a leak of a megabyte every five minutes", "rssBytes", (at) => Math.floor(at / 5) * MB, false],

@@ -12,7 +12,7 @@ export const measures = [
 export type Measure = (typeof measures)[number];
 export type Usage = Readonly<Record<Measure | "atSeconds", number>>;
 
-/** The growth that is allowed in a minute. In that time, the bursts bring each server 300 requests. */
+/** The growth that is allowed in a minute. In that time, the bursts make about 250 requests of each kind. */
 const limits: Record<Measure, (level: number) => number> = {
   heapBytes: () => 30_000,
   nativeBytes: () => 45_000,
