@@ -2,7 +2,7 @@
 
 import { dlopen } from "node:ffi";
 import { setTimeout as sleep } from "node:timers/promises";
-import { isMainThread } from "node:worker_threads";
+import { BroadcastChannel, isMainThread } from "node:worker_threads";
 
 /** Memory in use after a collection. */
 export interface Memory {
@@ -40,6 +40,9 @@ let rocks: Rocks | undefined;
 /** The number of column families of each open database. */
 const databases = new Map<object, number>();
 const leaked: unknown[] = [];
+/** An idle worker thread never collects its garbage, which would count as native memory. */
+const collections = new BroadcastChannel("endurance-collections");
+collections.unref();
 
 if (isMainThread) {
   const { functions } = dlopen(process.env["ENDURANCE_LIBRARY"] ?? "", {
@@ -58,6 +61,8 @@ if (isMainThread) {
   });
   process.on("disconnect", () => process.exit(1));
   process.channel?.unref();
+} else {
+  collections.onmessage = collect;
 }
 
 function watchDatabases(): void {
@@ -82,11 +87,10 @@ function watchDatabases(): void {
 async function measure(allocator: Allocator): Promise<Memory> {
   // A flush starts a new WAL file. The buffer of the old one has grown by up to a megabyte.
   await Promise.all([...databases.keys()].map((database) => rocks?.flush(database)));
+  collections.postMessage(null);
   await sleep(quietMs);
   const rocksBytes = await readRocksBytes();
-  // The second collection waits until the buffers that the first found dead have been freed.
-  globalThis.gc?.();
-  globalThis.gc?.();
+  collect();
   // glibc keeps free pages, and a server returns them only after 32 MiB of growth, if at all.
   allocator.malloc_trim(0n);
   const { heapUsed, arrayBuffers, rss } = process.memoryUsage();
@@ -97,6 +101,12 @@ async function measure(allocator: Allocator): Promise<Memory> {
     rocksBytes,
     rssBytes: rss,
   };
+}
+
+function collect(): void {
+  // The second collection waits until the buffers that the first found dead have been freed.
+  globalThis.gc?.();
+  globalThis.gc?.();
 }
 
 /** Leaves out flushed memtables, so that one which a leaked iterator holds counts as a leak. */
