@@ -14,7 +14,6 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join, relative } from "node:path";
-import { gzipSync } from "node:zlib";
 import { errorMessage } from "@sampan/env";
 import { computeDigest } from "@sampan/oci/model";
 import { stageProgram } from "./archive.ts";
@@ -22,7 +21,7 @@ import { type Arm64Toolchain, installArm64Toolchain } from "./arm64-toolchain.ts
 import { isForAnotherProcessor } from "./elf.ts";
 import { filesBelow } from "./files.ts";
 import { imagePath } from "./image.ts";
-import { addBlob, packLayout } from "./layout.ts";
+import { addBlob, addLayer, packLayout } from "./layout.ts";
 import { stageProgramLicenses } from "./licenses.ts";
 import type { Release } from "./release.ts";
 import { run } from "./run.ts";
@@ -140,9 +139,7 @@ function writeImage(release: Release, tars: readonly Buffer[], layout: string): 
     },
     rootfs: { type: "layers", diff_ids: tars.map((tar) => computeDigest(tar)) },
   });
-  const layers = tars.map((tar) =>
-    addBlob(layout, "application/vnd.oci.image.layer.v1.tar+gzip", gzipSync(tar)),
-  );
+  const layers = tars.map((tar) => addLayer(layout, tar));
   const mediaType = "application/vnd.oci.image.manifest.v1+json";
   const manifest = addBlob(layout, mediaType, { schemaVersion: 2, mediaType, config, layers });
   packLayout(release, imagePath(release, "arm64"), layout, manifest);

@@ -5,11 +5,20 @@ import { createHash } from "node:crypto";
 import { chmodSync, mkdirSync, renameSync, statSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join, resolve } from "node:path";
-import { imageName } from "./layout.ts";
+import { gunzipSync } from "node:zlib";
+import {
+  addBlob,
+  addLayer,
+  type Descriptor,
+  imageName,
+  packLayout,
+  readBlob,
+  topOf,
+} from "./layout.ts";
 import type { Release } from "./release.ts";
 import { run } from "./run.ts";
 import { inTemporaryFolder, isRoot, requirePrograms } from "./system.ts";
-import { packTar, sourceDate } from "./tar.ts";
+import { sourceDate } from "./tar.ts";
 
 const suite = "bookworm";
 /** An older base is built again, to get Debian's security updates. */
@@ -47,19 +56,31 @@ export function buildImage(release: Release): void {
         `--tag=${name}`,
         context,
       );
-      // Only a push takes a compression level.
-      const compression = ["--compression-format=gzip", "--compression-level=9"];
-      buildah("push", ...compression, name, `oci:${folder}/layout:${name}`);
-      packTar(root, imagePath(release), join(folder, "layout"), [
-        "oci-layout",
-        "index.json",
-        "blobs",
-      ]);
+      const built = join(folder, "built.tar");
+      buildah("push", "--compression-format=gzip", name, `oci-archive:${built}:${name}`);
+      const layout = join(folder, "layout");
+      packLayout(release, imagePath(release), layout, recompress(built, layout));
     } finally {
       // Some of the stored files belong to the user's subordinate ids.
       if (!isRoot) buildah("unshare", "rm", "-rf", join(folder, "storage"));
     }
   });
+}
+
+/**
+ * Copies a packed image into `layout` with smaller layers, and returns its new manifest. The configuration
+ * names the uncompressed layers, so it stays valid.
+ */
+function recompress(packed: string, layout: string): Descriptor {
+  const top = topOf(packed);
+  const manifest: { config: Descriptor; layers: Descriptor[] } = JSON.parse(
+    String(readBlob(packed, top)),
+  );
+  addBlob(layout, manifest.config.mediaType, readBlob(packed, manifest.config));
+  const layers = manifest.layers.map((layer) =>
+    addLayer(layout, gunzipSync(readBlob(packed, layer))),
+  );
+  return addBlob(layout, top.mediaType, { ...manifest, layers });
 }
 
 /** Returns a tar of a minimal Debian, from the user's cache. */
@@ -71,6 +92,8 @@ function buildBase(arch: string): string {
     "touch etc/hostname etc/resolv.conf",
     "rm -rf usr/share/info/* usr/share/locale/* var/cache/debconf/*-old",
     "find usr/share/doc usr/share/man ! -xtype d ! -name copyright -delete",
+    // glibc's converters for legacy character sets add 2.6 MB to the layer. Node converts text with ICU.
+    "find usr/lib/*/gconv -name '*.so' ! -name 'UTF-*' ! -name ISO8859-1.so -delete",
   ];
   const args = [
     ...["--variant=minbase", "--include=ca-certificates", "--skip=output/dev", "--format=tar"],

@@ -14,6 +14,7 @@ export interface Descriptor {
 }
 
 export const indexType = "application/vnd.oci.image.index.v1+json";
+const blobBytesMax = 1 << 30;
 
 export function imageName({ version }: Release): string {
   return `localhost/sampan:${version}`;
@@ -26,6 +27,15 @@ export function addBlob(layout: string, mediaType: string, content: Buffer | obj
   mkdirSync(join(layout, "blobs", "sha256"), { recursive: true });
   writeFileSync(join(layout, blobPath(digest)), bytes);
   return { mediaType, digest, size: bytes.length };
+}
+
+/** The program gzip makes a layer about 2% smaller than the best level of buildah or of Node's zlib. */
+export function addLayer(layout: string, tar: Buffer): Descriptor {
+  const compressed = execFileSync("gzip", ["--best", "--no-name"], {
+    input: tar,
+    maxBuffer: blobBytesMax,
+  });
+  return addBlob(layout, "application/vnd.oci.image.layer.v1.tar+gzip", compressed);
 }
 
 /** Packs a layout in which `top` has the image's name. */
@@ -57,5 +67,5 @@ function blobPath(digest: string): string {
 }
 
 function member(packed: string, name: string): Buffer {
-  return execFileSync("tar", ["-xOf", packed, name], { maxBuffer: 1 << 30 });
+  return execFileSync("tar", ["-xOf", packed, name], { maxBuffer: blobBytesMax });
 }

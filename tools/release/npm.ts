@@ -9,12 +9,15 @@ import type { Release } from "./release.ts";
 import { run } from "./run.ts";
 
 const unusedFiles = [
-  // Types, source maps, binaries for the Bare runtime, and CI workflows.
-  /\.(d\.[cm]?ts|[cm]?[jt]s\.map|bare)$|\/node_modules\/.*\/\.github\//,
+  // Types, source maps, binaries for the Bare runtime, and CI workflows. Node refuses to run TypeScript
+  // below node_modules, so the libraries' sources go too.
+  /\.([cm]?ts|[cm]?[jt]s\.map|bare)$|\/node_modules\/.*\/\.github\//,
   // What a library ships for its own developers.
   /\/node_modules\/(@[^/]+\/)?[^/@]+\/((tests?|docs|examples?|benchmarks?)\/|CHANGELOG\.md$)/,
   // The builds of Azure's SDK for other runtimes.
-  /\/node_modules\/@(azure|typespec)\/[^/]+\/dist\/(browser|react-native)\//,
+  /\/node_modules\/@(azure|azure-rest|typespec)\/[^/]+\/dist\/(browser|react-native|workerd)\//,
+  // Bundles for a browser's script tag.
+  /\/node_modules\/(protobufjs\/dist\/|apache-arrow\/Arrow\.[^/]+\.min\.js$)/,
 ];
 
 /** Returns the path of the package. The clone must be built. */
