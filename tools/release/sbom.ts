@@ -143,7 +143,11 @@ function imageComponent(path: string) {
 function kvClientLibraries(release: Release): NativeComponent[] {
   const path = kvClientPath(release);
   if (!existsSync(path)) return [];
-  return librariesIn(path, outputOf("tar", "-xzOf", path, "package/licenses.txt"));
+  return [
+    // The scanner finds no package here, because the file has no node_modules.
+    library("npm", "sampan-kv", release.version, "Apache-2.0"),
+    ...librariesIn(path, outputOf("tar", "-xzOf", path, "package/licenses.txt")),
+  ];
 }
 
 /** Reads the headings of the licence file that a bundler wrote for `path`. */
