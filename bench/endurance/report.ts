@@ -22,7 +22,7 @@ const labels = {
   heapBytes: "heap",
   bufferBytes: "buffers",
   nativeBytes: "native",
-  rssBytes: "RSS",
+  otherBytes: "other RSS",
   descriptors: "descriptors",
 };
 

@@ -20,6 +20,8 @@ export interface Server {
 }
 
 export interface Sample extends Memory {
+  /** The rest of the RSS: other threads' heaps, their stacks and the gaps between allocations. */
+  readonly otherBytes: number;
   readonly descriptors: number;
   readonly cpuSeconds: number;
   readonly storedBytes: number;
@@ -103,9 +105,11 @@ export async function measure({ child, data }: Server): Promise<Sample> {
   const sstFiles = open.filter((target) => target.endsWith(".sst")).length;
   const status = readFileSync(`/proc/${pid}/status`, "utf8");
   const mappedFileBytes = 1024 * Number(/^RssFile:\s*(\d+)/m.exec(status)?.[1]);
+  const rssBytes = memory.rssBytes - mappedFileBytes - memory.rocksBytes;
   return {
     ...memory,
-    rssBytes: memory.rssBytes - mappedFileBytes - memory.rocksBytes,
+    rssBytes,
+    otherBytes: rssBytes - memory.heapBytes - memory.bufferBytes - memory.nativeBytes,
     mappedFileBytes,
     descriptors: open.length - sstFiles,
     sockets: open.filter((target) => target.startsWith("socket:")).length,

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Measure, trendsOf, type Usage } from "./trend.ts";
+import { type Measure, measures, trendsOf, type Usage } from "./trend.ts";
 
 const MB = 1e6;
 const requestsPerMinute = 250;
@@ -10,6 +10,7 @@ const steady = {
   heapBytes: 30 * MB,
   bufferBytes: 4 * MB,
   nativeBytes: 12 * MB,
+  otherBytes: 14 * MB,
   rssBytes: 60 * MB,
   descriptors: 60,
 };
@@ -24,7 +25,7 @@ const shapes: readonly [string, Measure, (minute: number) => number, boolean][] 
     true,
   ],
   ["a spike in the last sample", "heapBytes", (at) => (at === 45 ? 100 * MB : 0), true],
-  ["a sawtooth", "rssBytes", (at) => ((at - 0.5) % 25) * MB * Number(at < 40.5), true],
+  ["a sawtooth", "otherBytes", (at) => ((at - 0.5) % 25) * MB * Number(at < 40.5), true],
   ["a leak of 110 bytes for each request", "heapBytes", leakOf(110), true],
   ["a leak of 130 bytes for each request", "heapBytes", leakOf(130), false],
   ["a leak of 190 bytes for each request", "nativeBytes", leakOf(190), false],
@@ -36,7 +37,7 @@ const shapes: readonly [string, Measure, (minute: number) => number, boolean][] 
     (at) => leakOf(130)(at) + Number(at > 30) * MB,
     false,
   ],
-  ["a leak of a megabyte every five minutes", "rssBytes", (at) => Math.floor(at / 5) * MB, false],
+  ["a leak of a megabyte every five minutes", "otherBytes", (at) => Math.floor(at / 5) * MB, false],
   ["a leak of one every five minutes", "descriptors", (at) => Math.floor(at / 5), false],
   ["a figure that was not measured", "nativeBytes", () => Number.NaN, false],
 ];
@@ -49,7 +50,7 @@ for (const [name, measure, growthAt, isLevel] of shapes) {
 }
 
 test("a run that is too short to judge fails", () => {
-  assert.equal(failuresOf(samplesOf(1, () => ({}))).length, Object.keys(steady).length);
+  assert.equal(failuresOf(samplesOf(1, () => ({}))).length, measures.length);
 });
 
 function samplesOf(minutes: number, changeAt: (minute: number) => Partial<Usage>): Usage[] {

@@ -6,21 +6,20 @@ export const measures = [
   "heapBytes",
   "bufferBytes",
   "nativeBytes",
-  "rssBytes",
+  "otherBytes",
   "descriptors",
 ] as const;
 export type Measure = (typeof measures)[number];
-export type Usage = Readonly<Record<Measure | "atSeconds", number>>;
+export type Usage = Readonly<Record<Measure | "rssBytes" | "atSeconds", number>>;
 
 /** The growth that is allowed in a minute. In that time, the bursts make about 250 requests of each kind. */
-const limits: Record<Measure, (level: number) => number> = {
+const limits: Record<Measure, (first: readonly Usage[]) => number> = {
   heapBytes: () => 30_000,
   nativeBytes: () => 45_000,
   // Pools grow by whole buffers of up to several megabytes.
   bufferBytes: () => 100_000,
-  // This also covers other threads' heaps, their stacks and the gaps between allocations.
-  rssBytes: (level) => 0.002 * level,
-  descriptors: (level) => 0.002 * level,
+  otherBytes: (first) => 0.002 * levelOf(first, "rssBytes"),
+  descriptors: (first) => 0.002 * levelOf(first, "descriptors"),
 };
 
 /** The first three parts of a run warm the servers up. */
@@ -54,7 +53,7 @@ export function trendsOf(samples: readonly Usage[]): Trend[] {
     const [first = Number.NaN, last = Number.NaN] = [levels[0], levels.at(-1)];
     const rises = levels.slice(1).map((level, at) => level - (levels[at] ?? Number.NaN));
     const growthPerMinute = Math.min(median(rises), meanRise(levels)) / partMinutes;
-    const limitPerMinute = limits[measure](first);
+    const limitPerMinute = limits[measure](parts[0] ?? []);
     const isLevel = growthPerMinute <= limitPerMinute;
     return { measure, first, last, growthPerMinute, limitPerMinute, isLevel };
   });
