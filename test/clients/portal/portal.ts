@@ -77,7 +77,7 @@ async function prepare({ folder, atEnd, isShortRun = false }: Bench): Promise<re
     permissionFlow,
     ...warningFlows,
     // It changes the system's settings and its login provider.
-    conflictFlow,
+    conflictFlow(isShortRun),
   ];
   const wanted = new RegExp(process.env["PORTAL_CHECKS"] ?? "");
   return [

@@ -38,8 +38,9 @@ async function createUser(site: DemoSite, username: string): Promise<number> {
   return site.create("/users", user);
 }
 
-export const conflictFlow: TabCheck = {
-  name: "keeps another administrator's change to every kind of record",
+/** A short run has only the first group. The API's own tests cover the conditions of every record. */
+export const conflictFlow = (isShortRun: boolean): TabCheck => ({
+  name: `keeps another administrator's change to ${isShortRun ? "webhooks" : "every kind of record"}`,
   user: null,
   async run(tab, demo) {
     const { site } = demo;
@@ -49,13 +50,14 @@ export const conflictFlow: TabCheck = {
     using records = await createRecords(demo);
     const { page } = tab;
     const steps = stepsOn(page, demo, { ...records, self: `/users/${id}` });
-    for (const each of groups.flatMap((casesOf) => casesOf(steps))) {
+    const chosen = isShortRun ? groups.slice(0, 1) : groups;
+    for (const each of chosen.flatMap((casesOf) => casesOf(steps))) {
       await runCase(page, each, { site, settle: tab.settle }).catch((cause: unknown) => {
         throw new Error(`${each.name}: ${cause}`, { cause });
       });
     }
   },
-};
+});
 
 async function runCase(
   page: Page,
