@@ -69,6 +69,8 @@ export interface Daemon extends Child {
 }
 
 export const interruptions = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
+// Each running child has a listener for them.
+process.setMaxListeners(0);
 
 /** Only there to end a command that hangs, so it is generous enough for a busy machine. */
 const timeoutMsDefault = 1_200_000;

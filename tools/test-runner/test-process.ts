@@ -5,7 +5,9 @@
 // affect the next one, and run-files.ts starts a new process for the rest.
 
 import asyncHooks from "node:async_hooks";
+import { subscribe } from "node:diagnostics_channel";
 import { once } from "node:events";
+import type { Server } from "node:http";
 import { createRequire } from "node:module";
 import { pathToFileURL } from "node:url";
 import { childCpuSeconds } from "../suites/cpu-time.mjs";
@@ -13,6 +15,7 @@ import { encodeMessage, firstTest, lastTest } from "./reporter.ts";
 import { passWarningLogOn } from "./warnings.ts";
 
 const residentBytesMax = 1024 * 1024 * 1024;
+const nodeKeepAliveMs = 5_000;
 
 passWarningLogOn();
 const test = requireTestWithoutAsyncHook();
@@ -29,6 +32,12 @@ for (const name of ["before", "after", "beforeEach", "afterEach"] as const) {
   };
   Object.assign(test, { [name]: wrapper });
 }
+
+// On a busy machine, Node's default idle timeout could close a connection just as a test reuses it.
+subscribe("http.server.request.start", (message) => {
+  const { server } = message as { server: Server };
+  if (server.keepAliveTimeout === nodeKeepAliveMs) server.keepAliveTimeout = 0;
+});
 
 // node:test reports these only when the process ends, and one that hangs never does.
 for (const event of ["uncaughtExceptionMonitor", "unhandledRejection"]) process.on(event, failFile);

@@ -47,9 +47,11 @@ export async function installNpm(
   await run("npm", ["install", "--prefix", directory, ...options], { directory });
 }
 
+/** Old releases have no wheels for this machine's Python, so it takes those for Python 3.11. */
 export async function installPython(target: string, packages: readonly string[]): Promise<void> {
   const options = ["--no-deps", "--no-compile", "--disable-pip-version-check"];
-  await run("pip3", ["install", ...options, "--target", target, ...packages]);
+  const wheels = ["--python-version", "3.11", "--only-binary", ":all:"];
+  await run("pip3", ["install", ...options, ...wheels, "--target", target, ...packages]);
 }
 
 /** Creates an environment from conda-forge. `args` are package specifications and options. */

@@ -2,7 +2,7 @@
 // Checks the registry's traffic, and that real pulls get the right image while nodes are killed or
 // paused.
 
-import { mkdir, readdir, stat } from "node:fs/promises";
+import { mkdir, readdir, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { waitFor } from "../../harness/wait.ts";
 import type { Bench, Check } from "../client.ts";
@@ -78,18 +78,7 @@ export async function faultChecks(bench: Bench): Promise<readonly Check[]> {
   return [
     {
       name: "reads one copy from an unmodified registry",
-      run: async () => {
-        const { image, layout } = await push(cluster, "whole");
-        const before = cluster.counter.answeredBytes;
-        const [one, two] = cluster.nodes;
-        await Promise.all([
-          one.runtimes.pull.ctr(image, layout),
-          two.runtimes.pull.cri(image, layout),
-          two.runtimes.pull.podman(image, layout),
-        ]);
-        const copies = (cluster.counter.answeredBytes - before) / (await bytesOf(layout));
-        if (copies > copiesMax) throw new Error(`${copies.toFixed(2)} copies left the registry`);
-      },
+      run: () => checkOneCopy(cluster),
     },
     ...faults.map((fault, index) => ({
       name: `completes pulls when ${fault.name}`,
@@ -105,6 +94,30 @@ export async function faultChecks(bench: Bench): Promise<readonly Check[]> {
  * The margin covers each runtime's manifests and tokens, and a few duplicate reads at the start.
  */
 const copiesMax = 1.1;
+
+/** On an overloaded machine, an agent times out and rightly reads the registry, so that pull is repeated. */
+async function checkOneCopy(cluster: Cluster): Promise<void> {
+  const [one, two] = cluster.nodes;
+  for (let attempt = 1; ; attempt++) {
+    const { image, layout } = await push(cluster, `whole-${attempt}`);
+    const before = { bytes: cluster.counter.answeredBytes, timeouts: await countTimeouts(cluster) };
+    await Promise.all([
+      one.runtimes.pull.ctr(image, layout),
+      two.runtimes.pull.cri(image, layout),
+      two.runtimes.pull.podman(image, layout),
+    ]);
+    const copies = (cluster.counter.answeredBytes - before.bytes) / (await bytesOf(layout));
+    if (copies <= copiesMax) return;
+    const timeouts = (await countTimeouts(cluster)) - before.timeouts;
+    if (timeouts === 0 || attempt === 3)
+      throw new Error(`${copies.toFixed(2)} copies left the registry, after ${timeouts} timeouts`);
+  }
+}
+
+async function countTimeouts({ nodes }: Cluster): Promise<number> {
+  const logs = await Promise.all(nodes.map(({ agent }) => readFile(agent.daemon.logFile, "utf8")));
+  return logs.join("").match(/the supernode is not responding|download stalled/g)?.length ?? 0;
+}
 
 /** Pushes an image with new blobs. */
 async function push({ bench }: Cluster, name: string): Promise<Pushed> {

@@ -163,9 +163,11 @@ async function pullsBySwarm(world: World, agent: Started<AgentReady>): Promise<b
   const before = (await statusOf(agent)).receivedBytes;
   ok((await pull(world, agent, digest)).equals(content));
   const { fromSource, fromSupernode } = (await statusOf(agent)).receivedBytes;
-  const shares = [fromSupernode - before.fromSupernode, fromSource - before.fromSource];
-  ok(shares.includes(0) && shares.includes(content.length), `${shares}`);
-  return shares[0] !== 0;
+  const [shared, direct] = [fromSupernode - before.fromSupernode, fromSource - before.fromSource];
+  // On a busy machine a download stalls, and the supernode lets the agent read 5% from the registry.
+  const isShared = shared >= 0.95 * content.length && direct <= 0.05 * content.length;
+  ok(isShared || (shared === 0 && direct === content.length), `${shared}, ${direct}`);
+  return isShared;
 }
 
 test("an agent pulls an uncached multi-platform image from a proxy cache", async (context) => {

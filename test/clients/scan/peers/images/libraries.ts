@@ -28,7 +28,7 @@ export const npm: Recipe = {
 };
 
 const pythonPackages = [
-  ...["aiohttp==3.8.3", "Babel==2.8.0", "bleach==3.1.0", "celery==5.1.0", "certifi==2020.6.20"],
+  ...["aiohttp==3.8.3", "Babel==2.8.0", "bleach==3.1.0", "celery==5.2.1", "certifi==2020.6.20"],
   ...["cryptography==3.3.1", "Django==2.2.10", "Flask==1.1.1", "Flask-Cors==3.0.8", "idna==2.8"],
   ...["ipython==7.16.0", "Jinja2==2.10", "lxml==4.9.2", "Mako==1.1.3", "paramiko==2.4.1"],
   ...["Pillow==9.3.0", "pip==20.0.2", "Pygments==2.5.2", "PyJWT==1.7.1", "requests==2.19.1"],

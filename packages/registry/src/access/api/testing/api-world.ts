@@ -77,8 +77,6 @@ export function check(
       const management = createManagement(env, { store, auth, jobs, routes, writes }, testOptions);
       await management.ready();
       const server = createServer((request, response) => management.routing(request, response));
-      // On a busy machine, the idle timeout could close a connection just as the test reuses it.
-      server.keepAliveTimeout = 0;
       await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
       const base = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
       try {
