@@ -176,4 +176,5 @@ async function resumeContinuousBackup(fixture: Fixture, cluster: Cluster): Promi
     stop.abort();
     await running;
   }
+  assert.doesNotMatch(await running, /started the log/);
 }

@@ -54,7 +54,12 @@ export class MarkDates {
    * `now`, which must be such a timestamp, unless other replicas have an earlier one. Calls must not overlap.
    */
   async ask(ranges: readonly DataRange[], now: Timestamp, signal: AbortSignal): Promise<Timestamp> {
-    const questions = this.#questionsFor(ranges, now);
+    let questions = this.#questionsFor(ranges, now);
+    // A store that catches up may also have applied a split, whose new replicas open a moment later.
+    for (let attempt = 0; questions === null && attempt < attemptsMax; attempt += 1) {
+      if (!(await sleepUnlessAborted(this.#clock, resendMs, signal))) break;
+      questions = this.#questionsFor(ranges, now);
+    }
     if (questions === null || questions.size === 0) return now;
     this.#open = { now, questions };
     const all = [...questions.values()];
