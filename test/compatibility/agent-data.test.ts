@@ -12,6 +12,7 @@ import { assertContains } from "./contains.ts";
 import { type Fixture, openFixture } from "./fixture.ts";
 import { assertContent, createClient, type RecordedContent } from "./registry-client.ts";
 import { agentRole } from "./sandbox.ts";
+import { sampan } from "./terminal.ts";
 
 interface Expected {
   readonly registry: string;
@@ -20,6 +21,13 @@ interface Expected {
   /** A public image. */
   readonly content: RecordedContent;
   readonly privateLayer: { readonly path: string; readonly digest: string };
+}
+
+interface Expected070 {
+  /** The path of a blocked manifest. */
+  readonly blocked: string;
+  /** The repositories and tags of each cached blob, by digest. */
+  readonly cachedNames: unknown;
 }
 
 interface PartialLayer {
@@ -49,6 +57,19 @@ for (const version of ["0.4.0", "0.5.0", "0.6.0"]) {
     assert.ok((await get(partialLayer.unread)).status >= 500);
   });
 }
+
+test("an agent of release 0.7.0 refuses a blocked image, and names what it has pulled", async (context) => {
+  const fixture = await openFixture(context, "agent-0.7.0");
+  const { blocked, cachedNames } = await fixture.read<Expected070>("expected.json");
+  assert.equal((await fetch((await checkAgent(fixture)) + blocked)).status, 451);
+
+  const data = join(fixture.path, "data");
+  const cached: { digest: string; names: unknown }[] = JSON.parse(
+    await sampan(["agent", "cache", "list", "--data", data, "--json"]),
+  );
+  const found = Object.fromEntries(cached.map(({ digest, names }) => [digest, names]));
+  assertContains(found, cachedNames, "names");
+});
 
 /** Returns the origin of the agent, which runs until the test ends. */
 async function checkAgent({ sandbox, path, createEnv, read }: Fixture): Promise<string> {

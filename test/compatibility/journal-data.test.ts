@@ -1,6 +1,7 @@
 // Rebuilds the metadata of a released registry from the journal beside its blobs. The journal spans several
 // starts, between which an image was deleted. In 0.5.0 a tag also moved. In 0.6.0, an image's label was
-// replaced by another, and an image was purged.
+// replaced by another, and an image was purged. In 0.7.0, two images were blocked, and one of the blocks
+// was undone.
 
 import assert from "node:assert/strict";
 import { rename, rm } from "node:fs/promises";
@@ -11,9 +12,11 @@ import { assertContains } from "./contains.ts";
 import { type Fixture, openFixture } from "./fixture.ts";
 import type { Expected as Expected050 } from "./registry-0.5.0.ts";
 import type { Expected } from "./registry-0.6.0.ts";
+import { blockedImage } from "./registry-0.7.0.ts";
 import {
   adminPassword,
   assertContent,
+  assertStatuses,
   assertViews,
   createClient,
   type Send,
@@ -54,6 +57,14 @@ for (const [store, earlier] of [
     assertContains((await send("GET", "projects/team/trash")).json(), bin, "bin");
   });
 }
+
+test("the journal of release 0.7.0 brings back a block, but not an undone one", async (context) => {
+  const send = await rebuild(await openFixture(context, "registry-0.7.0"), null);
+  await assertStatuses(send, { [blockedImage]: 451, "/v2/team/app/manifests/lifted": 200 });
+  await assertViews(send, {
+    "system/blocks": [{ image: "team/app:blocked", reason: "leaked-key" }],
+  });
+});
 
 /**
  * Deletes the metadata, or replaces it with the archive's directory `earlier`. Checks the images after

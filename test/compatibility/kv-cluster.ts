@@ -54,7 +54,7 @@ export async function startCluster(
   });
   const stores = storeNodes.map((node) => {
     const own = { storeListen: addressAt(3 + node), labels: `zone=z${node}` };
-    const flags = { ...shared, ...own, pd: endpoints.join() };
+    const flags = { pd: endpoints.join(), ...shared, ...own };
     return sandbox.start(kvRole(join(path, `store-${node}`), flags, createEnv()));
   });
   await Promise.all([...members, ...stores]);

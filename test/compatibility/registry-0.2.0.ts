@@ -17,6 +17,7 @@ import {
   assertAudit,
   assertContent,
   assertLogins,
+  assertStatuses,
   assertUndamaged,
   assertViews,
   collectGarbage,
@@ -139,9 +140,7 @@ const checks: Readonly<Record<string, (installation: Installation) => Promise<vo
   },
 
   async "pull policies, immutability and the quota still apply"({ expected, send }) {
-    for (const [path, status] of Object.entries(expected.pulls)) {
-      assert.equal((await send("GET", path)).status, status, path);
-    }
+    await assertStatuses(send, expected.pulls);
     const immutable = `/v2/team/app/manifests/${expected.immutable}`;
     assert.equal((await send("DELETE", immutable)).status, 412);
     assert.equal((await uploadBlob(send, "team/app", Buffer.alloc(1024 * 1024))).status, 403);

@@ -17,7 +17,7 @@ import {
   sharedChecks,
   startInstallation,
 } from "./installation.ts";
-import { assertUndamaged, pushImage } from "./registry-client.ts";
+import { assertStatuses, assertUndamaged, pushImage } from "./registry-client.ts";
 
 interface Expected extends RecordedRegistry {
   /** The status of a pull, by path. */
@@ -43,8 +43,7 @@ const checks: Checks<{ readonly expected: Expected }> = {
   ...sharedChecks,
 
   async "signature policies and overrides admit and refuse what they did"({ expected, send }) {
-    for (const [path, status] of Object.entries(expected.statuses))
-      assert.equal((await send("GET", path)).status, status, path);
+    await assertStatuses(send, expected.statuses);
   },
 
   async "local projects take new repositories, but a user cannot take a mirrored name"({

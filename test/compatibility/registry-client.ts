@@ -131,6 +131,15 @@ export async function assertContent(send: Send, content: RecordedContent): Promi
   }
 }
 
+/** `statuses` has the recorded status of a GET request, by path. */
+export async function assertStatuses(
+  send: Send,
+  statuses: Readonly<Record<string, number>>,
+): Promise<void> {
+  for (const [path, status] of Object.entries(statuses))
+    assert.equal((await send("GET", path)).status, status, path);
+}
+
 export async function collectGarbage(send: Send): Promise<void> {
   const started = await send("POST", "system/gc/schedule", {
     body: { schedule: { type: "Manual" } },

@@ -9,11 +9,18 @@ import { entriesOf, findUndeclared } from "@sampan/registry/meta/invariants";
 import { openFixture } from "./fixture.ts";
 import { registryReleases } from "./registry-releases.ts";
 
-for (const { version } of registryReleases) {
-  test(`every record of release ${version} has a table that reads it`, async (context) => {
-    const { path, createEnv } = await openFixture(context, `registry-${version}`);
+const directories = [
+  ...registryReleases.map(({ version }) => [`registry-${version}`, "data"] as const),
+  ["registry-0.7.0", "replica"],
+  ["agent-0.7.0", "server"],
+  ["upgraded-0.7.0", "data"],
+] as const;
+
+for (const [archive, data] of directories) {
+  test(`every record in ${archive}/${data} has a table that reads it`, async (context) => {
+    const { path, createEnv } = await openFixture(context, archive);
     const env = createEnv();
-    const engine = await openRocksEngine(env, { directory: join(path, "data", "kv") });
+    const engine = await openRocksEngine(env, { directory: join(path, data, "kv") });
     const store = await openEmbeddedStore(env, { engine }, {});
     const snapshot = await store.snapshot();
     const entries = await entriesOf(snapshot, "S");

@@ -139,6 +139,7 @@ export const slowTests = [
   "test/compatibility/flashback-data.test.ts",
   "test/compatibility/full-registry.test.ts",
   "test/compatibility/kv-cluster-data.test.ts",
+  "test/compatibility/kv-gc-data.test.ts",
   "test/compatibility/kv-log-data.test.ts",
   "test/compatibility/registry-data.test.ts",
   "test/compatibility/swarm-data.test.ts",
