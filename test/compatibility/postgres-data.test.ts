@@ -10,7 +10,7 @@ import { registryReleases } from "./registry-releases.ts";
 const skip = process.env["SAMPAN_TEST_POSTGRES"] !== "1" && "needs npm run postgres";
 
 /** full-registry.test.ts always reads the records of every release, on the embedded store. */
-const releases = process.env["SAMPAN_SOAK"] === "1" ? registryReleases : registryReleases.slice(-1);
+const releases = process.env["SAMPAN_SOAK"] === "1" ? registryReleases : registryReleases.slice(-2);
 
 for (const { version, check, downtimeMs } of releases) {
   const name = `a PostgreSQL schema of release ${version} opens with all its data`;
