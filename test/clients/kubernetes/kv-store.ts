@@ -84,7 +84,7 @@ export function storeOf(cluster: Cluster) {
     (await page<StoresPage>("stores")).stores.map(({ status, store }) => {
       return { ...store, pod: store.address.split(".")[0], leaders: status.leader_count };
     });
-  const tls = { ca: "ca.crt", cert: "tls.crt", key: "tls.key" };
+  const tls = { "ca-file": "ca.crt", "client-certificate": "tls.crt", "client-key": "tls.key" };
   const tlsFlags = Object.entries(tls).map(
     ([flag, file]) => `--${flag}=/etc/sampan/kv-tls/${file}`,
   );
