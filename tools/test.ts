@@ -11,7 +11,7 @@ import { renderSummary } from "./test-runner/summary.ts";
 import { readTree, treeFiles } from "./tree.ts";
 
 /** Only there to end a file that hangs, so it is generous enough for a busy machine. */
-const fileTimeoutMs = 1_200_000;
+const idleTimeoutMs = 1_200_000;
 /** Many files spend much of their time waiting, so there are more of them than cores. */
 const concurrentFiles = availableParallelism() + 2;
 
@@ -83,7 +83,7 @@ const batches = planBatches(
 );
 const results = await runTestFiles(batches, {
   concurrency: concurrentFiles,
-  timeoutMs: fileTimeoutMs,
+  timeoutMs: idleTimeoutMs,
   environment: { ...inherited, ...(rewrite ? { SAMPAN_REWRITE: "1" } : {}) },
   signal: interrupted.signal,
   verbose: args.includes("--verbose"),

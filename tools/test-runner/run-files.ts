@@ -22,7 +22,7 @@ export interface FileResult {
 
 export interface TestRunOptions {
   readonly concurrency: number;
-  /** A file that takes longer is killed and counts as failed. */
+  /** A file in which no test ends for this long is killed and counts as failed. */
   readonly timeoutMs: number;
   readonly environment: NodeJS.ProcessEnv;
   /** Stops the running files, and no more are started. */
@@ -102,10 +102,10 @@ async function runProcess(
     current.output += text;
     if (message === null) return;
     record(current, message);
+    timer.refresh();
     if (message.type !== "end" || message.isLast) return;
     results.push(endFile(current, null, warnings, options));
     current = startFile(files[results.length] ?? "");
-    timer.refresh();
   });
   child.on("exit", (code, exitSignal) => {
     if (exitSignal !== null) error ??= `ended by ${exitSignal}`;
