@@ -1,9 +1,12 @@
-// Loads the parts of retention, restores, deltas and the proxy cache that a registry loads on first use.
-// A simulation imports this first, because reading a module takes real time and a seed would not replay.
+// Loads the parts that simulations use and that a registry loads on first use. Reading a module takes
+// real time, so without this the first seed of a process would not replay.
 
 import "./remote/proxy-cache/proxy-cache.api.ts";
 import "./delivery/deltas/deltas.ts";
 import "./delivery/retention/execution.job.ts";
+import "./delivery/webhooks/payloads.ts";
+import "./delivery/webhooks/request.ts";
+import "./delivery/webhooks/turns.store.ts";
 import "./projects/undo/plans/deletions.store.ts";
 import "./projects/undo/plans/restore.job.ts";
 import "./projects/undo/projects/revival.ts";

@@ -1,6 +1,7 @@
 // Opens a registry on a simulated machine, and creates the initial store that every seed starts
 // from.
 
+import "@sampan/registry/preload";
 import type { Env } from "@sampan/env";
 import { createSimulatedWorld, type SimulatedWorld } from "@sampan/env/simulated";
 import { openEmbeddedStore } from "@sampan/kv/embedded";

@@ -6,7 +6,6 @@
 // the evening the jobs run again, and then the checker. In between, all processes are suspended.
 // After the last day, two tiers of mirrors serve while users create projects.
 
-import "@sampan/registry/preload";
 import { assert, type Env } from "@sampan/env";
 import type { SimulatedWorld } from "@sampan/env/simulated";
 import type { MemoryEngine } from "@sampan/kv/engine/memory";

@@ -1,6 +1,5 @@
 // A registry loses any suffix of a random history, runs on what is left, and is rebuilt.
 
-import "@sampan/registry/preload";
 import type { Env } from "@sampan/env";
 import type { SimulatedWorld } from "@sampan/env/simulated";
 import type { MemoryEngine } from "@sampan/kv/engine/memory";
