@@ -225,9 +225,19 @@ test("a token service's refusal stands unless the anonymous request succeeds", a
 test("a probe never leads to a GET, which a registry may count as a pull", async (context) => {
   const { connect, registry, state } = await startRegistry(context);
   const wanted = { registry, repository: "app", credential: "", reference: digest, accept: "" };
-  for (const status of [200, 412]) {
+  for (const status of [200, 412, 451]) {
     state.faults = { registry: [status, version] };
     await connect().manifest({ ...wanted, head: true, isProbe: true }, context.signal);
   }
-  deepEqual(state.methods, ["HEAD", "HEAD"]);
+  deepEqual(state.methods, ["HEAD", "HEAD", "HEAD"]);
+});
+
+test("a HEAD request for a denied or blocked image gets the registry's reason", async (context) => {
+  const { connect, registry, state } = await startRegistry(context);
+  const wanted = { registry, repository: "app", credential: "", reference: digest, accept: "" };
+  for (const status of [412, 451]) {
+    state.faults = { registry: [status, json, '{"errors":[{"code":"DENIED","message":"why"}]}'] };
+    const found = await connect().manifest({ ...wanted, head: true }, context.signal);
+    deepEqual(found.ok || [found.error.status, found.error.message], [status, "DENIED: why"]);
+  }
 });

@@ -24,6 +24,7 @@ import {
   type HttpResponse,
   hasManifestShape,
   hasPageMediaType,
+  isImageDenied,
   isRegistryMediaType,
   pullOf,
   RetryAfter,
@@ -335,8 +336,8 @@ async function readManifest(
   });
   if (!asked.ok) return asked;
   const response = asked.value;
-  if (head && !isProbe && response.status === 412) {
-    // A pull policy denied the image, and only the body of a GET has the reason.
+  if (head && !isProbe && isImageDenied(response)) {
+    // A pull policy or a block denied the image, and only the body of a GET has the reason.
     const denied = await readRefusal(response);
     const explained = await readManifest(ask, { ...wanted, head: false }, signal);
     return explained.ok ? err(denied) : explained;
