@@ -52,8 +52,8 @@ export interface FeedLimits {
 
 const sendIntervalMs = 250;
 const resolveIntervalMs = 1_000;
-/** For this many of those intervals, a feed waits for the date of a mark before it ends. */
-const dateWaitsMax = 10;
+/** A feed waits this many of those intervals for the date of a mark, which can take 10 s (mark-dates.ts). */
+const dateWaitsMax = 15;
 const spansPerEventMax = 1_024;
 
 export class ConsumerFeed implements WriteObserver {
