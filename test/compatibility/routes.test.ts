@@ -27,7 +27,10 @@ import {
 const distributionPaths = [
   "/v2/",
   "/v2/_catalog",
+  "/v2/library/app/_sampan/bases/DIGEST",
+  "/v2/library/app/_sampan/deltas/DIGEST",
   "/v2/library/app/_sampan/pieces/DIGEST",
+  "/v2/library/app/_sampan/probe/DIGEST",
   "/v2/library/app/blobs/DIGEST",
   "/v2/library/app/blobs/uploads/",
   "/v2/library/app/blobs/uploads/ID",
@@ -66,6 +69,7 @@ const pdPaths = [
   "config/schedule",
   "features",
   "gc/safepoint",
+  "gc/status",
   "health",
   "hotspot/regions/read",
   "hotspot/regions/write",
@@ -103,7 +107,7 @@ const pdPaths = [
   "stores/limit",
   "version",
 ].map((page) => `/pd/api/v1/${page}`);
-/** They name nothing that exists, or lack their input, so they change nothing. */
+/** They name nothing that exists, lack their input or find no garbage, so they change nothing. */
 const pdRequests = [
   "DELETE /pd/api/v1/config/placement-rule/GROUP",
   "DELETE /pd/api/v1/config/region-label/rule/ID",
@@ -135,6 +139,7 @@ const pdRequests = [
   "POST /pd/api/v1/config/rules",
   "POST /pd/api/v1/config/rules/batch",
   "POST /pd/api/v1/config/schedule",
+  "POST /pd/api/v1/gc/run",
   "POST /pd/api/v1/operators",
   "POST /pd/api/v1/schedulers",
   "POST /pd/api/v1/schedulers/NAME",
