@@ -57,6 +57,7 @@ const synonyms: readonly (readonly [RegExp, string])[] = [
   [/\b(air.?gap(ped)?|closed network|(without|no) internet( access)?)\b/g, "offline"],
   [/\b(pitr|point.in.time recovery)\b/g, "restore point in time"],
   [/\b(accident(al(ly)?)?|mistakenly)\b/g, "mistake"],
+  [/\bmigrat(e|ing|ion) from\b/g, "move from"],
   [/\bssl\b/g, "tls"],
   [/\bcerts?\b/g, "certificate"],
   [/\bk8s\b/g, "kubernetes"],

@@ -57,6 +57,9 @@ test("a search shows the answer, and the command that prints its section", async
     ["undo accidental DELETE in tidb", "FLASHBACK CLUSTER"],
     ["require 2FA", "second_factor_required"],
     ["database dump leaked", "sampan keys rotate sealing --revoke"],
+    ["air-gapped scanning", "--advisory-feed"],
+    ["migrate from harbor", "One command copies a Harbor"],
+    ["garbage collection", "--gc-grace"],
     ["--reserve-space", "--reserve-space"],
   ] as const) {
     const { output } = await docs(...query.split(" "));
