@@ -73,7 +73,7 @@ export const reportRoutes = [
       const source = sourceNameOf(identity);
       const over = await read(context, (reader) => nodesOverLimit(reader, source, reports.value));
       const allowed = reports.value.filter(({ node }) => !over.has(node));
-      const applied = await applyReports(context.store, source, allowed, context.env.clock.now());
+      const applied = await applyReports(context, source, allowed);
       if (!applied.ok) return commitFailed(applied.error);
       const { resend, tooLarge } = applied.value;
       return reply(200, { resend, too_many_images: tooLarge, too_many_nodes: [...over] });

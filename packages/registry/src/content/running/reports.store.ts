@@ -1,6 +1,6 @@
 // Applies the reports of a source to the inventory. Every kind of source goes through `applyReports`.
 
-import { ok, type Result } from "@sampan/env";
+import { type Env, ok, type Result } from "@sampan/env";
 import { Mutex } from "@sampan/env/async";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import {
@@ -32,8 +32,11 @@ const nodesTogetherMax = 250;
 /** Further containers are only counted. */
 const containerNamesBytesMax = 1_280;
 
-/** Reports of all nodes write the same totals, so a process commits them one transaction at a time. */
-const queues = new WeakMap<Store, Mutex>();
+/**
+ * Reports of all nodes write the same totals, so a process commits them one transaction at a time.
+ * The store cannot be the key, because each request has its own (recording-store.ts).
+ */
+const queues = new WeakMap<Env, Mutex>();
 
 export interface Applied {
   /** The nodes whose reports do not follow the stored state. Their source must send the whole list. */
@@ -52,13 +55,13 @@ interface Plan {
 
 /** The reports must be of different nodes. It is safe to repeat, also after a failure that applied some. */
 export async function applyReports(
-  store: Store,
+  { env, store }: { readonly env: Env; readonly store: Store },
   source: string,
   reports: readonly NodeReport[],
-  nowMs: number,
 ): Promise<Result<Applied, CommitFailure>> {
   const all: Applied = { resend: [], tooLarge: [] };
-  const queue = queues.getOrInsertComputed(store, () => new Mutex());
+  const nowMs = env.clock.now();
+  const queue = queues.getOrInsertComputed(env, () => new Mutex());
   for (let done = 0; done < reports.length;) {
     const next = reports.slice(done, done + nodesTogetherMax);
     const step = await queue.run(() =>

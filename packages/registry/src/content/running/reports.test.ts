@@ -7,6 +7,7 @@ import {
   runningImagesMax,
 } from "@sampan/oci/model";
 import { withSnapshot } from "../../base/meta/snapshot.ts";
+import { countingStore, noCounts } from "../../base/meta/testing/counting-store.ts";
 import { worldTest } from "../distribution/testing/registry-world.ts";
 import { applyReports } from "./reports.store.ts";
 import { imageNodes, nodeImages, reportedNodes, runningTotals } from "./tables.store.ts";
@@ -30,10 +31,10 @@ const gone = (node: string): NodeReport => ({
   images: [],
 });
 
-function inventoryOf({ store }: { store: Parameters<typeof applyReports>[0] }) {
+function inventoryOf({ env, store }: Parameters<typeof applyReports>[0]) {
   return {
     async apply(source: string, ...reports: NodeReport[]) {
-      const applied = await applyReports(store, source, reports, 1_000);
+      const applied = await applyReports({ env, store }, source, reports);
       ok(applied.ok);
       return applied.value;
     },
@@ -99,3 +100,24 @@ worldTest("names that JSON must escape do not overfill a transaction", {}, async
     deepEqual(await totals(at * 1_000), [[1, 8]]);
   }
 });
+
+worldTest(
+  "concurrent requests, each with its own store, repeat no transaction",
+  {},
+  async (world) => {
+    const counts = noCounts();
+    const apply = (node: string, image: number) =>
+      inventoryOf({ env: world.env, store: countingStore(world.store, () => counts) }).apply(
+        "a",
+        report(node, null, running(image)),
+      );
+    await apply("earlier", 1);
+    counts.writes = 0;
+    for (const node of range(0, 24)) await apply(`a-${node}`, 2);
+    const inTurn = counts.writes;
+    counts.writes = 0;
+    await Promise.all(range(0, 24).map((node) => apply(`b-${node}`, 3)));
+    equal(counts.writes, inTurn);
+    deepEqual(await inventoryOf(world).totals(3), [[24, 24]]);
+  },
+);

@@ -29,7 +29,7 @@ export function followSupernodes(env: Env, store: Store, feeds: readonly FeedRea
   const apply = (reports: readonly AgentReport[]): Promise<string[]> =>
     mutex.run(async () => {
       const due = [...new Map(reports.filter(isNew).map((one) => [one.node, one])).values()];
-      const result = await applyReports(store, agentsSource, due, env.clock.now());
+      const result = await applyReports({ env, store }, agentsSource, due);
       if (!result.ok) throw new IoError(result.error.code, "the reports could not be committed");
       const resend = new Set(result.value.resend);
       for (const { listing, node, run } of due)

@@ -14,7 +14,7 @@ interface Site {
 
 /** Replaces the images of the node. Each one in the list is a container. */
 export async function runOn(
-  { env, store }: Site,
+  site: Site,
   node: string,
   images: readonly { readonly digest: string; readonly image?: string }[],
 ): Promise<void> {
@@ -26,7 +26,7 @@ export async function runOn(
     })),
   );
   const report = { node, name: node, ...changesOf(null, now) };
-  ok((await applyReports(store, "agents", [report], env.clock.now())).ok);
+  ok((await applyReports(site, "agents", [report])).ok);
 }
 
 /** Ends the protection of stopped images, as if its time had passed. */
