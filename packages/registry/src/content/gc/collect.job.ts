@@ -10,7 +10,7 @@
 
 import { type Counter, type Env, errorMessage, trustedTime } from "@sampan/env";
 import { Mutex } from "@sampan/env/async";
-import type { Reader, Store } from "@sampan/kv/txn";
+import type { Reader, Store, Timestamp } from "@sampan/kv/txn";
 import { transactionGoneMs } from "@sampan/kv/txn";
 import {
   Ages,
@@ -130,6 +130,8 @@ class QueueCollector implements Collector {
   #fullScanAtMs = Number.NEGATIVE_INFINITY;
   #roundAtMs = Number.NEGATIVE_INFINITY;
   #resumeAtMs = Number.NEGATIVE_INFINITY;
+  /** The unfinished deletions of the previous search. Null before the first. */
+  #unfinished: ReadonlySet<Timestamp> | null = null;
   #watchedMs = Number.NEGATIVE_INFINITY;
   /** Serializes rounds, which share the agendas and `#seen`. */
   readonly #rounds = new Mutex();
@@ -229,9 +231,11 @@ class QueueCollector implements Collector {
     this.#resumeAtMs = startMs + resumeEveryMs;
     const nowMs = trustedTime(this.#env.clock).earliestNow();
     if (await removeUnlistedEntries(this.#store, nowMs)) this.#resumeAtMs = startMs;
-    for (const pending of await withSnapshot(this.#store, (reader) =>
-      listPendingDeletions(reader, rowsPage),
-    )) {
+    const listed = await withSnapshot(this.#store, (at) => listPendingDeletions(at, rowsPage));
+    const earlier = this.#unfinished;
+    this.#unfinished = new Set(listed.map(({ startTs }) => startTs));
+    // A new one is left to its request, which could otherwise respond while some dependants remain.
+    for (const pending of listed.filter(({ startTs }) => earlier?.has(startTs) ?? true)) {
       if (signal.aborted || (await isReadOnly(this.#store))) return;
       // Its request may still be running. That is harmless: each step checks what is left to do.
       try {

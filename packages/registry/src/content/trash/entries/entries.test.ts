@@ -162,6 +162,24 @@ test("a signed index is one entry, wherever a crash interrupts its deletion", as
   }
 });
 
+test("the collector leaves a new deletion to its request, and finishes it at the next search", () =>
+  withBin(async ({ env, read, store }) => {
+    const { signal } = new AbortController();
+    const blobs = createMemoryBlobs(env);
+    const collector = createCollector(env, { store, blobs }, { graceMs: dayMs });
+    const unfinished = async () => (await read((at) => listPendingDeletions(at, 10))).length;
+    await pushSigned(store);
+    await collector.round(signal);
+    await assert.rejects(remove(crashing(store, 1), index), /crash/);
+    const counts = [];
+    for (const _ of ["first", "second"]) {
+      await env.clock.sleep(5_000, signal);
+      await collector.round(signal);
+      counts.push(await unfinished());
+    }
+    assert.deepEqual(counts, [1, 0]);
+  }));
+
 test("a repository's deletion keeps one entry for each image, and the description", () =>
   withBin(async (meta) => {
     await pushSigned(meta.store);
