@@ -32,5 +32,5 @@ test("a known failure that passes fails the SQL file", () => {
   assert.deepEqual(judge(1, 2, [known]), [
     "line 3 of the result is a known failure, but did not differ",
   ]);
-  assert.deepEqual(judge(1, 2, [{ ...known, isRace: true }]), []);
+  assert.deepEqual(judge(1, 2, [{ ...known, isIntermittent: true }]), []);
 });

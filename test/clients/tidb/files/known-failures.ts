@@ -10,7 +10,7 @@ export interface KnownFailure {
   readonly got: RegExp;
   readonly reason: string;
   /** The statement sometimes gives the recorded result. */
-  readonly isRace?: boolean;
+  readonly isIntermittent?: boolean;
 }
 
 export const knownFailures: readonly KnownFailure[] = [
@@ -25,8 +25,15 @@ export const knownFailures: readonly KnownFailure[] = [
     line: 157,
     got: /^authentication_string\n\n$/,
     reason: "TiDB applies a privilege before FLUSH PRIVILEGES, as it does on unistore",
-    isRace: true,
+    isIntermittent: true,
   },
+  ...[3055, 3062].map((line) => ({
+    file: "expression/builtin",
+    line,
+    got: /05000000789C000500FAFF3132333435030002F80100\n$/,
+    reason: "TiDB's COMPRESS gives other bytes if Go 1.27 has built it, also on unistore",
+    isIntermittent: true,
+  })),
   {
     file: "expression/cast",
     line: 194,
@@ -45,7 +52,7 @@ export function unexpectedResults(
     ({ line, got }) => !listed.some((known) => known.line === line && known.got.test(got)),
   );
   const gone = listed.filter(
-    (known) => !known.isRace && !differences.some(({ line }) => line === known.line),
+    (known) => !known.isIntermittent && !differences.some(({ line }) => line === known.line),
   );
   return [
     ...unlisted.map(describe),
