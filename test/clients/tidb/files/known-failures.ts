@@ -13,6 +13,13 @@ export interface KnownFailure {
   readonly isIntermittent?: boolean;
 }
 
+const otherCompression = {
+  reason: "TiDB's COMPRESS gives other bytes if Go 1.27 has built it, also on unistore",
+  isIntermittent: true,
+};
+
+const rowsInOrder = Array.from({ length: 64 }, (_, index) => `${index + 1}\n(100\n)?`).join("");
+
 export const knownFailures: readonly KnownFailure[] = [
   {
     file: "executor/issues",
@@ -30,9 +37,8 @@ export const knownFailures: readonly KnownFailure[] = [
   ...[3055, 3062].map((line) => ({
     file: "expression/builtin",
     line,
-    got: /05000000789C000500FAFF3132333435030002F80100\n$/,
-    reason: "TiDB's COMPRESS gives other bytes if Go 1.27 has built it, also on unistore",
-    isIntermittent: true,
+    got: /789C000500FAFF3132333435030002F80100\n.*789C000500FAFF3233343536030003070105\n$/,
+    ...otherCompression,
   })),
   {
     file: "expression/cast",
@@ -40,6 +46,19 @@ export const knownFailures: readonly KnownFailure[] = [
     got: /^a\n$/,
     reason:
       "the store gives NULL and a warning, as TiDB does without pushdown; unistore gives an error",
+  },
+  ...[268, 272].map((line) => ({
+    file: "new_character_set_builtin",
+    line,
+    got: /\n96c5c7c96444244e\w{16}\t2fbe29f3c2841b4d\w{16}\tf5f4dcaa2c502e32\w{16}\n$/,
+    ...otherCompression,
+  })),
+  {
+    file: "planner/core/issuetest/planner_issue",
+    line: 196,
+    got: new RegExp(`^a\n(?=(\\d+\n){65}$)${rowsInOrder}$`),
+    reason: "TiDB runs both sides of its UNION ALL at once, so the row 100 can come later",
+    isIntermittent: true,
   },
 ];
 

@@ -27,6 +27,9 @@ const settings = `set time_zone = 'Asia/Shanghai', tidb_init_chunk_size = 1, tid
 /** Statements that name another host, or a file to write. Two of the files expect TiDB to refuse one. */
 const reachesOut = /cloud_storage_uri\s*=\s*'\w+:\/\/|\binto\s+outfile\b/i;
 
+/** EXPLAIN ANALYZE prints these times only if they reach 1 ms. No recorded result has them. */
+const slowOperatorTimes = /, (open|close):[\d.]+m?s/g;
+
 /** Directives that apply to the next statement only. */
 interface Next {
   /** The numbers or names of the errors that are expected. "0" stands for success. */
@@ -172,7 +175,7 @@ function linesOf({ columns, rows }: Pick<Reply, "columns" | "rows">, next: Next)
     const text = at < 0 ? given : (replaced[at + 1] ?? given);
     if (next.patterns === undefined) return text ?? "NULL";
     // After a replacement, mysql-tester cannot tell an empty value from NULL.
-    return replace(text ?? "", next) || "NULL";
+    return replace(text?.replace(slowOperatorTimes, "") ?? "", next) || "NULL";
   };
   const cells = (next.isSorted ? rows.toSorted(compareRows) : rows).map((row) => row.map(cellOf));
   return [columns, ...cells].map((row) => `${row.join("\t")}\n`);
