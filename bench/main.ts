@@ -144,7 +144,8 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
                  (needs root); peers: direct and 0.6.0 (default), dragonfly (default if BENCH_DRAGONFLY is
                  set; see p2p-large), none (--only first or later)
   p2p-running    5,000 light agents report 50 containers each: CPU time at rest, and searches
-  p2p-simulated  swarms of 100 to 15,000 nodes with faults, compared with the lower bound
+  p2p-simulated  swarms of 100 to 10,000 nodes with faults, compared with the lower bound
+                 (--only 15,000 runs a larger one, which needs a heap of 10 GB)
   p2p-update     containerd on --nodes N downloads the second version of an image, compared with 0.6.0
                  (needs root and what deltas needs; --only second, unlimited or unrelated;
                  a round of one workload takes two to four minutes)

@@ -56,11 +56,18 @@ const settings: readonly Setting[] = [
   },
   { work: `100 nodes, ${imageWork}`, settings: { ...image, ...small }, ratioMax: 1.25 },
   { work: `100 nodes, ${coarseWork}`, settings: { ...coarse, ...small }, ratioMax: 1.25 },
-  { work: `15,000 nodes, ${coarseWork}`, settings: { ...coarse, nodes: 15_000 }, ratioMax: 1.25 },
 ];
 
+/** It needs a heap of 10 GB, so it runs only if `--only` selects it. */
+const largest: Setting = {
+  work: `15,000 nodes, ${coarseWork}`,
+  settings: { ...coarse, nodes: 15_000 },
+  ratioMax: 1.25,
+};
+
 export async function benchSimulatedSwarm({ only, rounds }: BenchOptions): Promise<Row[]> {
-  const wanted = settings.filter(({ work }) => work.includes(only));
+  const wanted =
+    only === "" ? settings : [...settings, largest].filter(({ work }) => work.includes(only));
   for (const setting of wanted) checkHeap(setting);
   return wanted.flatMap((setting) => rowsOf(setting, rounds));
 }
