@@ -77,13 +77,16 @@ test("nodes that have the earlier layer share one delta, and the roll-out shows 
   playUpdate(async ({ clock, cluster, hub, made, node }) => {
     const nodes = [node, cluster.agent("second"), cluster.agent("third")];
     await Promise.all(nodes.slice(1).map((one) => pull(one, "v1", v1)));
+    // The download limit can make a node look stalled, and get it a piece of version 1 from the registry.
+    const fromRegistry = () => nodes.map(({ agent }) => agent.received().source);
+    const before = fromRegistry();
     const shares = await Promise.all(nodes.map((one) => pull(one, "v2", v2)));
     ok(
       shares.every((share) => share > 0 && share < 0.1),
       String(shares),
     );
     deepEqual(made, [v2.length]);
-    equal(nodes.map(({ agent }) => agent.received().source).join(), "0,0,0");
+    deepEqual(fromRegistry(), before);
     await clock.sleep(15_000);
     const [delta] = hub.pieces.list().filter(({ digest }) => isDeltaId(digest));
     ok(delta !== undefined);
@@ -253,8 +256,9 @@ test("a layer comes from the registry if the supernode stops while it makes the 
   playUpdate(async ({ clock, codec, hub, node }) => {
     codec.make = () => new Promise(() => undefined);
     clock.timer(500, () => void hub.stop());
+    const before = node.agent.received().source;
     equal(await pull(node, "v2", v2), 1);
-    equal(node.agent.received().source, v2.length);
+    equal(node.agent.received().source - before, v2.length);
   }));
 
 test("a client that may not pull the base gets no delta", () =>
