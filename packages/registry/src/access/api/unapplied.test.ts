@@ -20,6 +20,8 @@ check("a field that has no effect is named in a warning, unless it is off", asyn
     [`PUT ${team}`, { project_name: "team", storage_limit: -1, registry_id: 0, metadata }, /^$/],
     [`PUT ${team}`, { project_name: "other" }, /^299 - "not applied: project_name: [^"]+"$/],
     [`PUT ${team}`, { metadata: { 'a"\n': "1" } }, /metadata a\?\? is unknown/],
+    ["POST /api/v2.0/projects", { project_name: "a", retention_days: 0 }, /retention_days/],
+    ["POST /api/v2.0/projects", { project_name: "b", retention_days: null }, /^$/],
     [`POST ${team}/metadatas/`, { proxy_speed_kb: "5" }, /only to proxy cache projects/],
     [`POST ${team}/immutabletagrules`, rule, /priority/],
     ["PUT /api/v2.0/system/gc/schedule", gc({ workers: 1, delete_untagged: true }), /^$/],

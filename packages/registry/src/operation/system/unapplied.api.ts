@@ -41,7 +41,10 @@ const collection: Check = ({ parameters }) =>
   });
 
 const checks: Readonly<Record<string, Check>> = {
-  createProject: (body) => metadataWarnings(fieldsOf(body["metadata"]), isOn(body["registry_id"])),
+  createProject: ({ metadata, registry_id: registry, retention_days: days }) => [
+    typeof days === "number" && "retention_days: add a retention rule or a size limit instead",
+    ...metadataWarnings(fieldsOf(metadata), isOn(registry)),
+  ],
   updateProject: ({ metadata, project_name: name }, request) => [
     isOn(name) && name !== request.project?.name && "project_name: a project cannot be renamed",
     ...projectMetadata(fieldsOf(metadata), request),
