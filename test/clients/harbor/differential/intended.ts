@@ -11,6 +11,8 @@ export const intended: readonly (readonly [RegExp, reason: string])[] = [
   [/\.oidc_provider_name: Harbor "(string)?", Sampan nothing$/, released],
   [/\.job_status: Harbor "Running", Sampan "Pending"$/, released],
   [/^POST \S+members .*status: Harbor 404, Sampan 400$/, released],
+  [/\/none\/artifacts \.status: Harbor 404, Sampan 200$/, released],
+  [/^GET \/permissions \.body\.role:/, "custom roles have an API of their own"],
   [/Harbor (500, Sampan 40[49]|"UNKNOWN")/, "a client's mistake is not a server error"],
   [/(\$member #2|\$group #2|:none) \.status.*404$/, "a missing object is 404"],
   [/(tags\?|repositories\?|policies\S+)page=1 \.body\.\d:/, "the default order is by name or ID"],

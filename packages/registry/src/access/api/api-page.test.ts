@@ -12,7 +12,7 @@ import { routes } from "./testing/routes.ts";
 const page = fileURLToPath(
   new URL("../../../../../docs/reference/management-api.md", import.meta.url),
 );
-/** Operations of Harbor's API 2.0. */
+/** Operations of the API of Harbor 2.15. */
 const harborsCount = 203;
 
 test("the page of the management API is the table of routes", async () => {
@@ -40,7 +40,7 @@ const intro = (count: number) => `# The management API
 <!-- Generated from the route table by: npm test -- --rewrite api-page -->
 
 The API at \`/api/v2.0\` is compatible with Harbor's, so Harbor clients, scripts and robot accounts work
-with it. It implements ${count} of Harbor's ${harborsCount} operations, under the same operation IDs. Every
+with it. It implements ${count} of Harbor 2.15's ${harborsCount} operations, under the same operation IDs. Every
 server describes the parameters, bodies and errors at \`/api/v2.0/openapi.json\`.
 
 Users get permissions through their project roles, and robots get them directly. An administrator has
