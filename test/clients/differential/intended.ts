@@ -114,6 +114,7 @@ export const intended: readonly Intended[] = [
     reason: "a rollback holds where TiKV has replaced its record, or wrote none over a commit",
     pattern: new RegExp(
       "Sampan abort:\\w+RolledBack$|^KvPrewrite: .* conflict$|" +
+        "^KvPrewrite \\.errors\\.conflict\\.(conflictTs|key): |" +
         "TxnStatus(: TiKV txnNotFound, Sampan ok| \\.action: TiKV [25], Sampan nothing)$",
     ),
     when: (facts) => {
@@ -124,6 +125,14 @@ export const intended: readonly Intended[] = [
       return isOver && reason === selfRolledBack && isRolledBack(facts, startOf(facts.request));
     },
     diverges: true,
+  },
+  {
+    reason:
+      "a flush that arrives after its commit may fail on a key that it only checks; no client waits for it",
+    pattern: /^KvFlush: TiKV ok, Sampan (locked|conflict|alreadyExist)$/,
+    when: ({ before, request }) =>
+      commitTsOf(before, startOf(request)) !== undefined &&
+      (request.mutations ?? []).some(({ op }) => op === Op.checkNotExists),
   },
 
   // Locks.
