@@ -31,7 +31,7 @@ const rawV2: KeySpace = { api: "v2", mode: "raw" };
 export const clusters: readonly (readonly KeySpace[])[] = [[v1], [rawV1], [rawTtl], [rawV2, v2]];
 
 const together = { size: 256 };
-/** More transactions at once would overload a store. */
+/** More sequences at once would overload a store, until its connection times out. */
 const few = { size: 64 };
 const twoPhase = { wave: few, generate: transactions(["two-phase"]) };
 const pipelined = {
@@ -52,10 +52,10 @@ export const kinds: readonly Kind[] = [
   { name: "lock-queues", space: v1, share: 8, ...queues },
   { name: "gc", space: v1, share: 5, wave: together, generate: collection },
   { name: "regions", space: v1, share: 2, ...ranges },
-  { name: "raw", space: rawV1, share: 9, wave: together, generate: raw },
+  { name: "raw", space: rawV1, share: 9, wave: few, generate: raw },
   { name: "raw-regions", space: rawV1, share: 2, ...ranges },
-  { name: "raw-ttl", space: rawTtl, share: 9, wave: together, generate: raw },
-  { name: "v2-raw", space: rawV2, share: 9, wave: together, generate: raw },
+  { name: "raw-ttl", space: rawTtl, share: 9, wave: few, generate: raw },
+  { name: "v2-raw", space: rawV2, share: 9, wave: few, generate: raw },
   { name: "v2-raw-regions", space: rawV2, share: 2, ...ranges },
   { name: "v2-two-phase", space: v2, share: 6, ...twoPhase },
   { name: "v2-async-commit", space: v2, share: 7, ...computed },
