@@ -40,8 +40,8 @@ const intro = (count: number) => `# The management API
 <!-- Generated from the route table by: npm test -- --rewrite api-page -->
 
 The API at \`/api/v2.0\` is compatible with Harbor's, so Harbor clients, scripts and robot accounts work
-with it. It implements ${count} of Harbor 2.15's ${harborsCount} operations, under the same operation IDs. Every
-server describes the parameters, bodies and errors at \`/api/v2.0/openapi.json\`.
+with it. It implements ${count} of Harbor 2.15's ${harborsCount} operations, under the same operation IDs.
+Every server describes the parameters, bodies and errors at \`/api/v2.0/openapi.json\`.
 
 Users get permissions through their project roles, and robots get them directly. An administrator has
 all permissions.
