@@ -26,7 +26,7 @@ const headlines: readonly Headline[] = [
   },
   {
     title: "Registry: memory when idle",
-    source: ["bench-registry-memory", "idle memory after startup", "MB", "distribution"],
+    source: ["bench-registry", "idle memory after startup", "MB", "distribution"],
   },
   {
     title: "P2P: 100 MB to 16 nodes at 50 Mbit/s",
