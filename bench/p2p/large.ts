@@ -17,8 +17,8 @@ import { starMissing } from "./star.ts";
 
 const release = previousVersion;
 const links = { nodes: 1, rate: Number.POSITIVE_INFINITY };
-/** A first file shows that the daemons have found each other. Dragonfly shares none of one piece. */
-const warmUpBytes = 16 * 1024 * 1024;
+/** A first file shows that the daemons have found each other. Dragonfly shares none up to 16 MiB. */
+const warmUpBytes = 20 * 1024 * 1024;
 
 const labels: Readonly<Record<keyof Cost, readonly [label: string, unit: string]>> = {
   time: ["time", "s"],
