@@ -66,6 +66,10 @@ const headlines: readonly Headline[] = [
     source: ["bench-p2p-dfget", "dfget: CPU, all nodes", "s", "Dragonfly"],
   },
   {
+    title: "P2P: a node's memory, 100 MB to 16 nodes",
+    source: ["bench-p2p", "pull: memory peak, a node", "MB", "aria2"],
+  },
+  {
     title: "Store: read-modify-write, 3 replicas, 128 in flight",
     source: ["bench-kv-cluster", "transactional read-modify-write, 128 in flight", "/s", "etcd"],
   },
