@@ -33,7 +33,8 @@ createRoot(document.getElementById("root") ?? document.body).render(
     >
       <QueryClientProvider client={queryClient}>
         <Notifications notificationMaxHeight="80vh" />
-        <RouterProvider router={createBrowserRouter(routes)} />
+        {/* During a transition, a control still has the old URL's value and ignores a click on that value. */}
+        <RouterProvider router={createBrowserRouter(routes)} useTransitions={false} />
       </QueryClientProvider>
     </MantineProvider>
   </StrictMode>,

@@ -1,7 +1,7 @@
 // Checks that the shared components lose nothing and repeat nothing: secrets, unsaved settings, filters and
 // double clicks.
 
-import { equal } from "node:assert/strict";
+import { deepEqual, equal } from "node:assert/strict";
 import type { ApiReplicationExecution } from "@sampan/registry/schema";
 import type { Locator, Page } from "playwright-core";
 import { type Tab, waitInPage } from "./browser.ts";
@@ -15,6 +15,7 @@ export const inputFlow: TabCheck = {
     await checkSecret(tab.page);
     await checkUnsavedSettings(tab.page);
     await checkFilter(tab.page);
+    await checkQuickChoices(tab);
     await checkDoubleClick(tab, site);
   },
 };
@@ -58,6 +59,21 @@ async function checkFilter(page: Page): Promise<void> {
   await page.waitForURL(/package=sample/);
   await page.evaluate("history.back()");
   await waitInPage(page, `document.activeElement.value === ""`);
+}
+
+/** The second click comes as soon as the URL has changed, as it can in a busy browser. */
+async function checkQuickChoices({ page, settle }: Tab): Promise<void> {
+  await page.goto("/projects");
+  await page.getByRole("radiogroup", { name: "Visibility" }).waitFor();
+  await settle();
+  await page.evaluate(`(async () => {
+    for (const value of ["public", "all"]) {
+      document.querySelector("[role=radiogroup] input[value=" + value + "]").click();
+      for (let turn = 0; turn < 1000; turn++) await null;
+      (globalThis.visited ??= []).push(location.search);
+    }
+  })()`);
+  deepEqual(await page.evaluate("visited"), ["?visibility=public", ""]);
 }
 
 async function checkDoubleClick({ page, settle }: Tab, { api }: DemoSite): Promise<void> {
