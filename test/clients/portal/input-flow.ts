@@ -61,7 +61,7 @@ async function checkFilter(page: Page): Promise<void> {
   await waitInPage(page, `document.activeElement.value === ""`);
 }
 
-/** The second click comes as soon as the URL has changed, as it can in a busy browser. */
+/** Only microtasks run between the clicks: the URL changes, but no frame is drawn, as in a busy browser. */
 async function checkQuickChoices({ page, settle }: Tab): Promise<void> {
   await page.goto("/projects");
   await page.getByRole("radiogroup", { name: "Visibility" }).waitFor();
